@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use walkdir::WalkDir;
 
 /// Words that name a product.
-const PRODUCTS: &[&str] = &[
+const PRODUCT_WORDS: &[&str] = &[
     "caddy",
     "citus",
     "clickhouse",
@@ -30,14 +30,14 @@ const PRODUCTS: &[&str] = &[
 ];
 
 /// Words that name a target.
-const PLACES: &[&str] = &["compose", "docker", "k3s", "k8s", "kubernetes", "kustomize"];
+const TARGET_WORDS: &[&str] = &["compose", "docker", "k3s", "k8s", "kubernetes", "kustomize"];
 
 /// Settings of a target that are named after a product inside it.
-const SETTINGS_OF_PLACES: &[&str] = &["etcd-snapshot-schedule-cron", "etcd-snapshot-retention"];
+const TARGET_SETTINGS: &[&str] = &["etcd-snapshot-schedule-cron", "etcd-snapshot-retention"];
 
 /// The modules of the compiler. Each may only use the ones above it, so there are no cycles. `migrations`, which reads old
 /// formats for all of them, is not restricted.
-const ROOMS: &[&str] = &[
+const COMPILER_MODULES: &[&str] = &[
     "localization",
     "text_file",
     "markdown",
@@ -94,7 +94,7 @@ const CRATES: &[&str] = &[
 ];
 
 /// What reaches a file, a process, a clock or the terminal.
-const INPUT_AND_OUTPUT: &[&str] = &[
+const IO_APIS: &[&str] = &[
     "Workspace",
     "eprint",
     "Shell",
@@ -108,11 +108,11 @@ const INPUT_AND_OUTPUT: &[&str] = &[
     "now()",
     "print(",
     "println!",
-    "ask(",
+    "query(",
 ];
 
 /// The modules of `secrets` and of `secrets::sealed`. Each may only use the ones before it.
-const SECRETS: [(&str, &str); 2] = [
+const SECRETS_MODULES: [(&str, &str); 2] = [
     (
         "secrets",
         "advice file scope key_format declared store multiline copies rendered_files distribute previous_values logins value certificate provided backup tls migrations hosts \
@@ -139,17 +139,17 @@ const ENVIRONMENT_WORDS: &[&str] = &[
 #[test]
 fn no_target_names_a_product() {
     let found = search("lurus-spec/src/targets", |text| {
-        let settings = SETTINGS_OF_PLACES.iter();
+        let settings = TARGET_SETTINGS.iter();
         let text = settings.fold(text.to_owned(), |text, setting| text.replace(setting, ""));
-        words(&text, PRODUCTS)
+        words(&text, PRODUCT_WORDS)
     });
-    none("a target names a product", &found);
+    assert_none_found("a target names a product", &found);
 }
 
 #[test]
 fn no_room_of_the_compiler_uses_a_later_one() {
     let folder = Path::new("../lurus-spec/src");
-    let place = |layer: &str| ROOMS.iter().position(|known| *known == layer);
+    let place = |layer: &str| COMPILER_MODULES.iter().position(|known| *known == layer);
     let mut arrows = 0;
     for file in sources(folder) {
         let path = file.strip_prefix(folder).expect("it is below the folder");
@@ -178,7 +178,7 @@ fn no_room_of_the_compiler_uses_a_later_one() {
                 assert!(
                     other <= own,
                     "{display_path}: {layer} comes before {}, and uses it: {line}",
-                    ROOMS[other]
+                    COMPILER_MODULES[other]
                 );
                 arrows += 1;
             }
@@ -197,8 +197,8 @@ fn modules_of_commands() -> BTreeMap<String, String> {
 fn modules(root: &str) -> BTreeMap<String, String> {
     let (folder, root) = root.rsplit_once('/').expect("it is in a folder");
     let root = root.trim_end_matches(".rs");
-    let (mut found, mut due) = (BTreeMap::new(), vec![root.to_owned()]);
-    while let Some(module) = due.pop() {
+    let (mut found, mut pending) = (BTreeMap::new(), vec![root.to_owned()]);
+    while let Some(module) = pending.pop() {
         let text = fs::read_to_string(format!("../{folder}/{module}.rs"))
             .or_else(|_| fs::read_to_string(format!("../{folder}/{module}/mod.rs")))
             .expect(&module);
@@ -214,7 +214,7 @@ fn modules(root: &str) -> BTreeMap<String, String> {
                     && let Some(name) = name.trim_start_matches("r#").strip_suffix(';')
                 {
                     let path = format!("{module}/{name}");
-                    due.push(if module == root {
+                    pending.push(if module == root {
                         name.to_owned()
                     } else {
                         path
@@ -249,7 +249,7 @@ fn sibling_modules_import_each_other_in_no_cycle() {
         found.extend(imports.values().map(|example| format!("{root}: {example}")));
     }
     assert!(read > 1000, "only {read} imports were read");
-    none(
+    assert_none_found(
         "a cycle; move what its modules share into a third one",
         &found,
     );
@@ -270,7 +270,7 @@ fn imports_between_siblings(
                 &format!("crate::{ancestor}"),
             );
         }
-        for path in used(&code, "crate::") {
+        for path in used_paths(&code, "crate::") {
             let to = Vec::from_iter(path.split([':', ' ']).filter(|name| !name.is_empty()));
             if let Some(fork) = from.iter().zip(&to).position(|(one, other)| one != other)
                 && let [from, to] = [&from, &to].map(|names| names[..=fork].join("/"))
@@ -301,7 +301,7 @@ fn the_sequence_test_uses_no_crate_of_lurus() {
             .filter(|name| line.contains(&format!("{name}::")));
         named.map(str::to_owned).collect()
     });
-    none("a crate of Lurus is used", &found);
+    assert_none_found("a crate of Lurus is used", &found);
 }
 
 /// `common` is below the products, and `rules` above them.
@@ -316,14 +316,14 @@ fn each_folder_of_product_is_a_product_or_common_or_rules() {
         if !is_product && !["common", "postgres", "rules"].contains(&folder) {
             found.push(format!("{module} is in no product"));
         }
-        for path in used(&code, "crate::product::") {
+        for path in used_paths(&code, "crate::product::") {
             let other = path.split("::").next().unwrap_or_default();
             if other != folder && (folder == "common" || other == "rules") {
                 found.push(format!("{module} uses {path}"));
             }
         }
     }
-    none("the layout of `product` is broken", &found);
+    assert_none_found("the layout of `product` is broken", &found);
 }
 
 #[test]
@@ -333,7 +333,7 @@ fn no_command_imports_another_and_no_layer_a_later_one() {
     for (module, code) in modules_of_commands() {
         let parts: Vec<&str> = module.split('/').collect();
         assert!(place(parts[0]).is_some(), "{module} is in no layer");
-        for path in used(&code, "crate::") {
+        for path in used_paths(&code, "crate::") {
             let mut words = path.split("::");
             let layer = words.next().unwrap_or_default();
             let is_other_command =
@@ -348,7 +348,7 @@ fn no_command_imports_another_and_no_layer_a_later_one() {
             found.push(format!("{module} uses `{out}`"));
         }
     }
-    none("a later layer or another command is used", &found);
+    assert_none_found("a later layer or another command is used", &found);
 }
 
 #[test]
@@ -360,17 +360,17 @@ fn planning_and_checking_get_only_values() {
                 code.match_indices(**word)
                     .any(|(at, _)| !code[..at].ends_with(char::is_alphanumeric))
             };
-            let named = INPUT_AND_OUTPUT.iter().filter(is_named);
+            let named = IO_APIS.iter().filter(is_named);
             found.extend(named.map(|word| format!("{module} has `{word}`")));
         }
     }
-    none("input or output", &found);
+    assert_none_found("input or output", &found);
 }
 
 #[test]
 fn only_the_runner_locks_and_runs_stages() {
     let modules = modules_of_commands();
-    for call in [".during(", "run_stage("] {
+    for call in [".with_lock(", "run_stage("] {
         let callers = modules
             .iter()
             .filter(|(_, code)| code.replace(&format!("fn {call}"), "").contains(call));
@@ -396,7 +396,7 @@ fn only_the_checker_builds_groups_and_gates() {
                 .map(|call| format!("{module} has `{call}`")),
         );
     }
-    none("a safeguard outside `safety`", &found);
+    assert_none_found("a safeguard outside `safety`", &found);
 }
 
 #[test]
@@ -404,21 +404,26 @@ fn no_planner_and_no_observer_refuses() {
     let mut found = Vec::new();
     for (module, code) in modules_of_commands() {
         if let Some("planner" | "observe") = module.split('/').next() {
-            let calls = ["refuse(", "Refusal::new(", ".decide("].into_iter();
+            let calls = ["refuse(", "Refusal::new(", ".ensure_waived("].into_iter();
             let calls = calls.filter(|call| code.contains(call));
             found.extend(calls.map(|call| format!("{module} has `{call}`")));
         }
     }
-    none("a refusal outside `safety`", &found);
+    assert_none_found("a refusal outside `safety`", &found);
 }
 
 /// Scripts that write a mark, or only delete it, may name it.
 #[test]
 fn programs_know_the_holds_only_from_their_list() {
-    let marks = lurus_spec::targets::hosts::holds::Hold::ALL.map(|hold| hold.mark());
+    let marks = lurus_spec::targets::hosts::holds::Hold::ALL.map(|hold| hold.marker_name());
     let mut found = Vec::new();
     for (module, code) in modules_of_commands() {
-        let asked = marks.map(|mark| [format!("contains(\"{mark}"), format!("note(\"{mark}\"")]);
+        let asked = marks.map(|mark| {
+            [
+                format!("contains(\"{mark}"),
+                format!("mark_text(\"{mark}\""),
+            ]
+        });
         let asked = asked
             .into_iter()
             .flatten()
@@ -440,13 +445,13 @@ fn programs_know_the_holds_only_from_their_list() {
                 .collect()
         }));
     }
-    none("a hold is named outside `holds.rs`", &found);
+    assert_none_found("a hold is named outside `holds.rs`", &found);
 }
 
 /// A module may not use its parent either, which uses all of them.
 #[test]
 fn the_modules_of_secrets_import_in_one_direction() {
-    for (parent, order) in SECRETS {
+    for (parent, order) in SECRETS_MODULES {
         let folder = Path::new("../xtask/src").join(parent);
         let place = |module: &str| order.split(' ').position(|known| known == module);
         let mut arrows = 0;
@@ -463,7 +468,7 @@ fn the_modules_of_secrets_import_in_one_direction() {
             let up = "super::".repeat(path.components().count());
             let program = program.replace(&format!("super::{up}"), "outside::");
             let absolute = format!("crate::{}::", parent.replace('/', "::"));
-            for path in [used(&program, &up), used(&program, &absolute)].concat() {
+            for path in [used_paths(&program, &up), used_paths(&program, &absolute)].concat() {
                 let other = path.split("::").next().and_then(place);
                 assert!(
                     other.is_some() && other <= own,
@@ -504,7 +509,7 @@ fn products_use_only_the_front_modules_of_others() {
             let own_folder = above == 0 || above < display_path.matches('/').count();
             assert!(own_folder, "{display_path} reads {path}");
         }
-        for path in used(program, "crate::product::") {
+        for path in used_paths(program, "crate::product::") {
             let (other, inside) = path.split_once("::").unwrap_or((&path, ""));
             // The rest are what all of them share, and front modules by themselves.
             if inside.is_empty() || other == "common" || !folder.join(other).is_dir() {
@@ -537,7 +542,7 @@ fn is_family(folder: &Path) -> bool {
 }
 
 /// The paths below a module that a source names, with those in braces one by one.
-fn used(text: &str, module: &str) -> Vec<String> {
+fn used_paths(text: &str, module: &str) -> Vec<String> {
     let lines = text
         .lines()
         .filter(|line| !line.trim_start().starts_with("//"));
@@ -567,10 +572,10 @@ fn no_component_and_no_plan_names_a_place() {
         "lurus-spec/src/product",
         "lurus-spec/src/plan",
     ] {
-        let mut found = search(folder, |text| words(text, PLACES));
+        let mut found = search(folder, |text| words(text, TARGET_WORDS));
         // The author of a cluster has to know its targets.
         found.retain(|line| !line.contains("component/cluster.rs"));
-        none("a place to run is named", &found);
+        assert_none_found("a place to run is named", &found);
     }
 }
 
@@ -589,7 +594,7 @@ fn the_compiler_names_nothing_of_the_world() {
                 .filter(|word| text.contains(**word));
             found.map(ToString::to_string).collect()
         });
-        none("the world is named", &found);
+        assert_none_found("the world is named", &found);
     }
 }
 
@@ -651,12 +656,12 @@ fn every_code_is_explained_once() {
         let unknown = named.filter(|word| !codes.contains(word));
         unknown.map(str::to_owned).collect()
     });
-    none("`explain` does not know the code of a finding", &unknown);
+    assert_none_found("`explain` does not know the code of a finding", &unknown);
 }
 
 /// Ensures that nothing was found.
 #[track_caller]
-fn none(what: &str, found: &[String]) {
+fn assert_none_found(what: &str, found: &[String]) {
     assert!(found.is_empty(), "{what}:\n{}", found.join("\n"));
 }
 
@@ -678,8 +683,9 @@ fn search(folder: &str, find: impl Fn(&str) -> Vec<String>) -> Vec<String> {
         let text = fs::read_to_string(&file).expect("a source is UTF-8");
         let display_path = file.strip_prefix(root).expect("it is below the root");
         for (number, line) in (1..).zip(text.lines()) {
-            let told = find(line).into_iter();
-            found.extend(told.map(|what| format!("{}:{number}: {what}", display_path.display())));
+            let matches = find(line).into_iter();
+            found
+                .extend(matches.map(|what| format!("{}:{number}: {what}", display_path.display())));
         }
     }
     found

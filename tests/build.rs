@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::{env, fs};
 
-use lurus_inventory::{File, MAX_BYTES, RULES};
+use lurus_inventory::{File, MAX_BYTES, RULES_DIR};
 use walkdir::WalkDir;
 
 /// The commits in `releases/` that have a description.
@@ -28,7 +28,10 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
         match lurus_inventory::compile(&files) {
             Ok(code) => fs::write(out.join(module), code)?,
             Err(report) => {
-                eprint!("in {root}:\n{}", lurus_inventory::draw(&files, &report));
+                eprint!(
+                    "in {root}:\n{}",
+                    lurus_inventory::render_errors(&files, &report)
+                );
                 return Ok(ExitCode::FAILURE);
             }
         }
@@ -62,7 +65,7 @@ fn is_data(path: &str) -> bool {
     match extension {
         Some("toml") => below("spec/"),
         // The longer extension too, so that such a file is refused and not ignored.
-        Some("yml" | "yaml") => below(RULES),
+        Some("yml" | "yaml") => below(RULES_DIR),
         Some(_) | None => false,
     }
 }

@@ -13,7 +13,7 @@ mod field;
 mod parse;
 
 pub(crate) use docs::paragraphs;
-pub(crate) use field::readable;
+pub(crate) use field::display_type;
 
 #[cfg(test)]
 mod tests;
@@ -26,7 +26,7 @@ use lurus_literal::{OptionCost, TargetFeature};
 
 /// Writes the code for one struct, or returns all of its mistakes in one error.
 pub(crate) fn derive(input: &DeriveInput) -> syn::Result<TokenStream> {
-    Ok(Component::read(input)?.write())
+    Ok(Component::parse(input)?.write())
 }
 
 /// A component as its author declared it, without mistakes.
@@ -55,7 +55,7 @@ struct ComponentOption {
     /// Whether the option also works on platforms that provide the component's function.
     platform_compatible: bool,
     /// The help of the finding that refuses a second value; `None` if the last one wins.
-    once: Option<String>,
+    duplicate_help: Option<String>,
     /// The setter's call, or the argument of `new`, as an author types it; the manual finds one where it is not said.
     call: Option<String>,
     /// Types whose own calls the manual lists with the option.
@@ -71,7 +71,7 @@ enum Arity {
     /// `Option<Setting<T>>`: at most one value; what holds without one.
     Optional { default: OptionDefault },
     /// `Vec<Setting<T>>`: one value per call of the setter; what holds without one.
-    Each { default: String },
+    Repeated { default: String },
     /// `Setting<T>`: an argument of the constructor.
     Required,
 }

@@ -14,7 +14,7 @@ use syn::spanned::Spanned as _;
 use syn::visit_mut::{self, VisitMut};
 use syn::{Block, Expr, Ident, ItemFn, PatIdent, Stmt, parse_quote};
 
-use syntax::{binding, constructed_type, error, is_add, mentions, root, variable};
+use syntax::{binding, chain_root, constructed_type, contains_token, error, is_add, variable};
 
 /// `is_no_std` says that the crate of the function cannot name `std`.
 pub(crate) fn check(arguments: &TokenStream, item: TokenStream, is_no_std: bool) -> TokenStream {
@@ -68,11 +68,11 @@ impl VisitMut for Scope {
         let mut inner = self.clone();
         inner
             .added_later
-            .extend(block.stmts.iter().filter_map(added_as));
+            .extend(block.stmts.iter().filter_map(added_variable));
         let mut rest = std::mem::take(&mut block.stmts).into_iter();
         while let Some(mut statement) = rest.next() {
             // A copy of the value would lack a `#[cfg]`. The visit adds attributes of its own.
-            let has_attribute = mentions(&statement, "#");
+            let has_attribute = contains_token(&statement, "#");
             inner.visit_stmt_mut(&mut statement);
             if !has_attribute {
                 let check = check_discarded(&statement, rest.as_slice());
@@ -84,7 +84,7 @@ impl VisitMut for Scope {
 
     fn visit_stmt_mut(&mut self, statement: &mut Stmt) {
         visit_mut::visit_stmt_mut(self, statement);
-        if let Some(name) = added_as(statement)
+        if let Some(name) = added_variable(statement)
             && let Stmt::Local(local) = statement
         {
             self.declared.insert(name, VariableKind::AddedComponent);
@@ -164,11 +164,11 @@ impl Scope {
 
     fn check_set_after_add(&self, statement: &mut Expr) {
         if let Expr::MethodCall(call) = &*statement
-            && let Some(name) = variable(root(statement))
+            && let Some(name) = variable(chain_root(statement))
             && self.declared.get(name) == Some(&VariableKind::AddedComponent)
             // A team's own method on a reference may change its arguments.
-            && !mentions(statement, "cluster")
-            && !mentions(statement, "mut")
+            && !contains_token(statement, "cluster")
+            && !contains_token(statement, "mut")
         {
             let setter = &call.method;
             let message = format!(
@@ -181,7 +181,7 @@ impl Scope {
 }
 
 /// The variable of `let web = cluster.add(…);`.
-fn added_as(statement: &Stmt) -> Option<Ident> {
+fn added_variable(statement: &Stmt) -> Option<Ident> {
     let (name, value) = binding(statement)?;
     is_add(value).then(|| name.clone())
 }
@@ -194,18 +194,19 @@ fn check_discarded(statement: &Stmt, later: &[Stmt]) -> Option<Stmt> {
     } else {
         let (name, value) = binding(statement)?;
         let name = name.to_string();
-        if name.starts_with('_') || later.iter().any(|other| mentions(other, &name)) {
+        if name.starts_with('_') || later.iter().any(|other| contains_token(other, &name)) {
             return None;
         }
         value
     };
     let is_call = matches!(value, Expr::Call(_) | Expr::MethodCall(_));
     // The copy of a closure has a type of its own, which `list.push(|| …)` would refuse.
-    let may_store_closure = mentions(value, "|") && constructed_type(root(value)).is_none();
+    let may_store_closure =
+        contains_token(value, "|") && constructed_type(chain_root(value)).is_none();
     if !is_call || is_add(value) || may_store_closure {
         return None;
     }
-    let span = root(value).span();
+    let span = chain_root(value).span();
     let check = quote_spanned!(span=> ::lurus_spec::__private::Discarded(#value).check());
     Some(parse_quote! {
         #[allow(unused, clippy::all)]

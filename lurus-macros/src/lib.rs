@@ -22,31 +22,31 @@ use syn::{DeriveInput, parse_macro_input};
 /// A [`Name`]: `name!("redis")`.
 #[proc_macro]
 pub fn name(input: TokenStream) -> TokenStream {
-    text::<Name>(input, "Name", r#"name!("redis")"#)
+    expand_text_literal::<Name>(input, "Name", r#"name!("redis")"#)
 }
 
 /// A [`HostName`]: `host_name!("node-1")`.
 #[proc_macro]
 pub fn host_name(input: TokenStream) -> TokenStream {
-    text::<HostName>(input, "HostName", r#"host_name!("node-1")"#)
+    expand_text_literal::<HostName>(input, "HostName", r#"host_name!("node-1")"#)
 }
 
 /// A [`DomainName`]: `domain!("api.example.com")`.
 #[proc_macro]
 pub fn domain(input: TokenStream) -> TokenStream {
-    text::<DomainName>(input, "DomainName", r#"domain!("api.example.com")"#)
+    expand_text_literal::<DomainName>(input, "DomainName", r#"domain!("api.example.com")"#)
 }
 
 /// An [`EnvName`]: `env_name!("PG_DSN")`.
 #[proc_macro]
 pub fn env_name(input: TokenStream) -> TokenStream {
-    text::<EnvName>(input, "EnvName", r#"env_name!("PG_DSN")"#)
+    expand_text_literal::<EnvName>(input, "EnvName", r#"env_name!("PG_DSN")"#)
 }
 
 /// An [`AbsPath`]: `path!("/etc/nats/nats.conf")`.
 #[proc_macro]
 pub fn path(input: TokenStream) -> TokenStream {
-    text::<AbsPath>(input, "AbsPath", r#"path!("/etc/nats/nats.conf")"#)
+    expand_text_literal::<AbsPath>(input, "AbsPath", r#"path!("/etc/nats/nats.conf")"#)
 }
 
 /// An [`Ip`](lurus_literal::Ip): `ip!("10.0.1.10")`.
@@ -70,7 +70,7 @@ pub fn port(input: TokenStream) -> TokenStream {
 /// An [`Image`]: `image!("redis:7.2.5-alpine")`.
 #[proc_macro]
 pub fn image(input: TokenStream) -> TokenStream {
-    text::<Image>(input, "Image", r#"image!("redis:7.2.5-alpine")"#)
+    expand_text_literal::<Image>(input, "Image", r#"image!("redis:7.2.5-alpine")"#)
 }
 
 /// A [`Size`](lurus_literal::Size): `size!("512MiB")`.
@@ -88,7 +88,7 @@ pub fn duration(input: TokenStream) -> TokenStream {
 /// A [`SecretName`]: `secret!("redis-password")`. Never the secret's value.
 #[proc_macro]
 pub fn secret(input: TokenStream) -> TokenStream {
-    text::<SecretName>(input, "SecretName", r#"secret!("redis-password")"#)
+    expand_text_literal::<SecretName>(input, "SecretName", r#"secret!("redis-password")"#)
 }
 
 /// Writes the constructor, the setters, the reference and the option table of a component. For an
@@ -189,7 +189,11 @@ fn is_no_std() -> bool {
 }
 
 /// A value that is written as one text.
-fn text<T: Literal>(input: TokenStream, newtype: &str, example: &str) -> TokenStream {
+fn expand_text_literal<T: Literal>(
+    input: TokenStream,
+    newtype: &str,
+    example: &str,
+) -> TokenStream {
     expand(literal::text::<T>(input.into(), newtype, example))
 }
 

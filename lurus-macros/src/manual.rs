@@ -11,13 +11,13 @@ use syn::{
     TypeParamBound, Visibility,
 };
 
-use crate::component::{paragraphs, readable};
+use crate::component::{display_type, paragraphs};
 
 pub(crate) fn write(item: &TokenStream) -> syn::Result<TokenStream> {
     let is_impl = |token: &TokenTree| matches!(token, TokenTree::Ident(word) if word == "impl");
     let (ty, rows) = if item.clone().into_iter().any(|token| is_impl(&token)) {
-        let block: Block = syn::parse2(item.clone())?;
-        let ty = readable(&block.ty);
+        let block: ImplBlock = syn::parse2(item.clone())?;
+        let ty = display_type(&block.ty);
         let calls = block.functions.iter().filter(|function| function.is_listed);
         let rows: Vec<TokenStream> = calls
             .map(|function| row(&function.call(&ty), &function.attributes))
@@ -32,7 +32,7 @@ pub(crate) fn write(item: &TokenStream) -> syn::Result<TokenStream> {
             ));
         };
         let rows = data.variants.iter().map(|variant| {
-            let fields = variant.fields.iter().map(|field| readable(&field.ty));
+            let fields = variant.fields.iter().map(|field| display_type(&field.ty));
             let fields = fields.collect::<Vec<_>>().join(", ");
             let fields = if fields.is_empty() {
                 fields
@@ -62,7 +62,7 @@ pub(crate) fn write(item: &TokenStream) -> syn::Result<TokenStream> {
 
 /// An `impl` without generics: of each function as much as the manual shows. `syn` would have to be built with all of Rust's
 /// grammar to read more, and every cold build waits for it.
-struct Block {
+struct ImplBlock {
     ty: Type,
     functions: Vec<Function>,
 }
@@ -72,12 +72,13 @@ struct Function {
     name: Ident,
     receiver: Receiver,
     arguments: Vec<(Ident, Type)>,
-    /// Whether authors call it: it is public and current, and returns one of [`LISTED`] or changes its value in place.
+    /// Whether authors call it: it is public and current, and returns one of [`LISTED_RETURN_TYPES`] or changes its value in place.
     is_listed: bool,
 }
 
 /// The results of the functions that the manual lists: the type itself, and what a reference gives to other components.
-const LISTED: [&str; 5] = ["Self", "Value", "EndpointRef", "ServiceRef", "SqlEndpoint"];
+const LISTED_RETURN_TYPES: [&str; 5] =
+    ["Self", "Value", "EndpointRef", "ServiceRef", "SqlEndpoint"];
 
 /// `#[deprecated]` or `#[doc(hidden)]`.
 fn is_hidden(attribute: &Attribute) -> bool {
@@ -97,7 +98,7 @@ enum Receiver {
     InPlace,
 }
 
-impl Parse for Block {
+impl Parse for ImplBlock {
     fn parse(input: ParseStream<'_>) -> syn::Result<Self> {
         input.call(Attribute::parse_outer)?;
         input.parse::<Token![impl]>()?;
@@ -139,7 +140,9 @@ impl Parse for Function {
         let is_listed = matches!(visibility, Visibility::Public(_))
             && !attributes.iter().any(is_hidden)
             && (receiver == Receiver::InPlace
-                || output.is_some_and(|output| LISTED.contains(&readable(&output).as_str())));
+                || output.is_some_and(|output| {
+                    LISTED_RETURN_TYPES.contains(&display_type(&output).as_str())
+                }));
         Ok(Self {
             attributes,
             name,
@@ -192,7 +195,7 @@ impl Function {
 /// What an author hands in: the `T` of `impl Into<Input<T>>`.
 fn input_type(ty: &Type) -> String {
     let Type::ImplTrait(bounds) = ty else {
-        return readable(ty);
+        return display_type(ty);
     };
     let inner = bounds.bounds.iter().find_map(|bound| {
         let TypeParamBound::Trait(bound) = bound else {
@@ -204,9 +207,9 @@ fn input_type(ty: &Type) -> String {
         };
         arguments.args.iter().find_map(|argument| {
             if let GenericArgument::Type(ty) = argument {
-                Some(readable(ty))
+                Some(display_type(ty))
             } else if let GenericArgument::AssocType(item) = argument {
-                Some(format!("[{}]", readable(&item.ty)))
+                Some(format!("[{}]", display_type(&item.ty)))
             } else {
                 None
             }
@@ -248,7 +251,7 @@ mod tests {
     use super::*;
 
     /// Each call with its text.
-    fn listed(item: &str) -> Vec<String> {
+    fn documented_calls(item: &str) -> Vec<String> {
         let item: TokenStream = item.parse().expect("tokens");
         let code = write(&item).expect("a type with calls").to_string();
         let rows = code.split("call : \"").skip(1);
@@ -262,7 +265,7 @@ mod tests {
 
     #[test]
     fn constructors_and_setters_are_listed_as_they_are_typed() {
-        let calls = listed(
+        let calls = documented_calls(
             "impl Stream {
                 /// A [`Stream`](super::Stream) of this name.
                 #[must_use]
@@ -296,7 +299,7 @@ mod tests {
 
     #[test]
     fn variants_are_values() {
-        let calls = listed(
+        let calls = documented_calls(
             "enum Tool {
                 /// BusyBox.
                 Wget,

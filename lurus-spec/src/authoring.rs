@@ -14,7 +14,7 @@ pub use std::vec::Vec;
 pub use crate::component::monitoring::{
     Alert, AlertTest, CustomQuery, CustomRuleGroup, CustomRules, Dashboard, MetricCatalog, Metrics,
     Observer, ObserverTarget, Panel, PanelView, ProbeTarget, RecordingRule, RuleGroup, Severity,
-    Unit, exporter_resources, exporters,
+    Unit, exporter_resources, place_exporters,
 };
 pub use crate::component::{
     Account, ChangedDefault, Check, Cluster, Component, Copied, Copier, Data, Declaration,

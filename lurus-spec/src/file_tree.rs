@@ -43,7 +43,7 @@ pub struct Impact {
     /// The action needed if only the value of such a key changes, as in [`KeyCost`](crate::plan::KeyCost).
     pub keys: BTreeMap<String, Cost>,
     /// Files embedded in this one, each as the value of a key with this name.
-    pub texts: BTreeMap<String, TextImpact>,
+    pub embedded_files: BTreeMap<String, TextImpact>,
 }
 
 /// A file embedded as a value in another one, and the cost of changing it if its readers are notified.
@@ -91,7 +91,7 @@ pub enum TreeError {
         /// The path that is a file.
         file: TreePath,
         /// A file that would lie inside it.
-        inside: TreePath,
+        nested_file: TreePath,
     },
 }
 
@@ -132,7 +132,7 @@ impl FileTree {
     }
 
     /// Adds a file that several members read, or adds its readers to the one that is there.
-    pub(crate) fn share(&mut self, path: String, file: File) {
+    pub(crate) fn add_shared(&mut self, path: String, file: File) {
         match self.files.get_mut(path.as_str()) {
             Some(known) => {
                 assert!(
@@ -166,7 +166,7 @@ impl FileTree {
     }
 
     /// A tree with a folder for each host. Unlike [`FileTree::mount`] for each, it searches for the place of no file.
-    pub(crate) fn of_hosts(folders: BTreeMap<&HostName, FileTree>) -> FileTree {
+    pub(crate) fn from_host_trees(folders: BTreeMap<&HostName, FileTree>) -> FileTree {
         let mut files = Vec::with_capacity(folders.values().map(FileTree::len).sum());
         for (host, tree) in folders {
             let folder = TreePath::new(host.as_str()).expect("a host's name is a path");
@@ -189,7 +189,7 @@ impl FileTree {
         {
             return Err(TreeError::FileIsFolder {
                 file: TreePath(file.to_owned()),
-                inside: path.clone(),
+                nested_file: path.clone(),
             });
         }
         let as_folder = format!("{path}/");
@@ -197,7 +197,7 @@ impl FileTree {
         match self.files.range::<str, _>(from).next() {
             Some((inside, _)) if inside.0.starts_with(&as_folder) => Err(TreeError::FileIsFolder {
                 file: path.clone(),
-                inside: inside.clone(),
+                nested_file: inside.clone(),
             }),
             Some(_) | None => Ok(()),
         }
@@ -267,7 +267,7 @@ impl File {
 
     /// The same file, read by one more workload, whose cost of a change is at least `cost`.
     #[must_use]
-    pub fn read_by(mut self, workload: impl Into<String>, cost: Cost) -> File {
+    pub fn with_reader(mut self, workload: impl Into<String>, cost: Cost) -> File {
         self.impact.workloads.insert(workload.into());
         self.impact.cost = self.impact.cost.max(cost);
         self
@@ -285,10 +285,10 @@ pub fn digest(content: &[u8]) -> String {
 }
 
 fn hexadecimal(bytes: &[u8]) -> String {
-    const DIGITS: &[u8; 16] = b"0123456789abcdef";
+    const HEX_DIGITS: &[u8; 16] = b"0123456789abcdef";
     let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
     digits
-        .map(|digit| char::from(DIGITS[usize::from(digit)]))
+        .map(|digit| char::from(HEX_DIGITS[usize::from(digit)]))
         .collect()
 }
 
@@ -302,13 +302,13 @@ impl TreePath {
     }
 
     fn checked(text: String) -> Result<TreePath, TreeError> {
-        match Self::broken_rule(&text) {
+        match Self::validation_error(&text) {
             None => Ok(TreePath(text)),
             Some(why) => Err(TreeError::Path { text, why }),
         }
     }
 
-    fn broken_rule(text: &str) -> Option<&'static str> {
+    fn validation_error(text: &str) -> Option<&'static str> {
         let legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
         if text.is_empty() {
             Some("it is empty")
@@ -383,10 +383,10 @@ impl fmt::Display for TreeError {
                 f,
                 "two files have the path {path}; give one of them another name"
             ),
-            TreeError::FileIsFolder { file, inside } => {
+            TreeError::FileIsFolder { file, nested_file } => {
                 write!(
                     f,
-                    "{file} is a file, so {inside} cannot lie inside it; give one of them another name"
+                    "{file} is a file, so {nested_file} cannot lie inside it; give one of them another name"
                 )
             }
         }
@@ -438,7 +438,7 @@ mod tests {
     fn a_file_is_no_folder() {
         let refused = Err(TreeError::FileIsFolder {
             file: path("a/b"),
-            inside: path("a/b/c/d"),
+            nested_file: path("a/b/c/d"),
         });
         assert_eq!(
             tree(&[("a/b", "")]).insert(path("a/b/c/d"), File::default()),
@@ -498,8 +498,8 @@ mod tests {
     #[test]
     fn a_shared_file_costs_what_its_most_expensive_reader_costs() {
         let file = File::text("")
-            .read_by("redis-1", Cost::Restart)
-            .read_by("exporter", Cost::Nothing);
+            .with_reader("redis-1", Cost::Restart)
+            .with_reader("exporter", Cost::Nothing);
         assert_eq!(file.impact.cost, Cost::Restart);
         assert_eq!(
             file.impact.workloads,

@@ -24,7 +24,7 @@ pub(crate) const NODES: [HostRef; 3] = [
 ];
 
 /// The three hosts and three more, in the same zones and in that order.
-pub(crate) const SIX: [HostRef; 6] = [
+pub(crate) const SIX_NODES: [HostRef; 6] = [
     NODES[0],
     NODES[1],
     NODES[2],
@@ -51,14 +51,14 @@ pub(crate) fn cluster() -> Cluster {
 /// A cluster without components, on six hosts.
 #[track_caller]
 pub(crate) fn cluster_of_six() -> Cluster {
-    on_single_host(Cluster::new("test", six()).network(DATA))
+    on_single_host(Cluster::new("test", six_host_inventory()).network(DATA))
         .trusts(APP)
         .trusts(DATA)
         .encryption(Encryption::Off)
 }
 
 /// The cluster with every store in this state, as in a pass of a rollout.
-pub(crate) fn in_state(cluster: Cluster, state: Encryption) -> Cluster {
+pub(crate) fn with_encryption(cluster: Cluster, state: Encryption) -> Cluster {
     let mut cluster = cluster.encryption(state);
     let open = cluster
         .components
@@ -77,15 +77,15 @@ pub(crate) fn on_single_host(mut cluster: Cluster) -> Cluster {
     cluster
 }
 
-/// The target of [`in_pods`], which products may not name.
-pub(crate) const PODS: &str = "k3s";
+/// The target of [`with_pods_target`], which products may not name.
+pub(crate) const PODS_TARGET: &str = "k3s";
 
 /// A cluster that is written for pods too, and does there without what they cannot have.
 #[track_caller]
-pub(crate) fn in_pods(cluster: Cluster) -> Cluster {
-    let mut cluster = cluster.target(PODS);
-    cluster.omit(TargetFeature::Networks, PODS);
-    cluster.omit(TargetFeature::Placement, PODS);
+pub(crate) fn with_pods_target(cluster: Cluster) -> Cluster {
+    let mut cluster = cluster.target(PODS_TARGET);
+    cluster.omit(TargetFeature::Networks, PODS_TARGET);
+    cluster.omit(TargetFeature::Placement, PODS_TARGET);
     cluster
 }
 
@@ -110,12 +110,12 @@ pub(crate) fn inventory() -> Inventory {
 /// The inventory of [`cluster`] with these images in place of its own.
 pub(crate) fn inventory_with(images: &[(&str, &str)]) -> Inventory {
     // The first of a name is the one that holds.
-    site(&NODES, &[images, &pinned()].concat())
+    site(&NODES, &[images, &product_pins()].concat())
 }
 
 /// The inventory of [`cluster_of_six`].
-pub(crate) fn six() -> Inventory {
-    site(&SIX, &pinned())
+pub(crate) fn six_host_inventory() -> Inventory {
+    site(&SIX_NODES, &product_pins())
 }
 
 /// The inventory of [`cluster`] with these images only.
@@ -124,7 +124,7 @@ pub(crate) fn with_images(images: &[(&str, &str)]) -> Inventory {
 }
 
 /// An image of every built-in product.
-fn pinned() -> Vec<(&'static str, &'static str)> {
+fn product_pins() -> Vec<(&'static str, &'static str)> {
     let lines = include_str!("fixture/images.toml").lines();
     let pins = lines.filter_map(|line| line.split_once(" = "));
     let pins = pins.map(|(name, image)| (name, image.trim_matches('"')));
@@ -174,7 +174,7 @@ impl Component for Web {
             member.name = meta.name.value.indexed(index).expect("a short name");
         }
         let group = Group {
-            ready: Some(Probe {
+            readiness: Some(Probe {
                 port: "http".into(),
                 check: Ask::Http("/readyz".to_owned()),
             }),
@@ -191,7 +191,7 @@ impl Component for Web {
         }
     }
 
-    fn collects(&self) -> bool {
+    fn collects_metrics(&self) -> bool {
         self.collecting_or_default().value
     }
 
@@ -254,7 +254,7 @@ pub(crate) fn codes(cluster: &Cluster) -> Vec<String> {
 /// The plan of a cluster that passes every check, for the target of this name.
 pub(crate) fn plan(cluster: &Cluster, on: &str) -> Plan {
     let target = target(on);
-    let checked = check_view(&View::on(cluster, target));
+    let checked = check_view(&View::for_target(cluster, target));
     lower(&checked.expect("a cluster without errors"), target)
 }
 
@@ -293,7 +293,7 @@ pub(crate) fn runbook_text(cluster: &Cluster) -> String {
 }
 
 /// How everything on one host of a cluster without findings is started.
-pub(crate) fn started(cluster: &Cluster, host: &str) -> String {
+pub(crate) fn services_text(cluster: &Cluster, host: &str) -> String {
     file(cluster, &format!("hosts/{host}/docker-compose.yml"))
 }
 
@@ -304,13 +304,13 @@ fn text<T: Literal>(text: &str) -> T {
 /// What it costs members on hosts that the description said something else before: texts of `settings.txt` now, each with what
 /// stood there.
 #[track_caller]
-pub(crate) fn moved(cluster: &Cluster, before: &[(&str, &str)]) -> Vec<String> {
+pub(crate) fn change_costs(cluster: &Cluster, before: &[(&str, &str)]) -> Vec<String> {
     let now = Record::of(cluster);
     let text = before.iter().fold(now.to_string(), |text, (now, before)| {
         assert!(text.contains(now), "{now} is not in {text}");
         text.replace(now, before)
     });
-    let hosts = Record::parse(&text).moved(&now, &plan(cluster, "hosts"));
+    let hosts = Record::parse(&text).readdressing_steps(&now, &plan(cluster, "hosts"));
     let members = hosts.into_values().flatten();
     members
         .map(|(member, cost)| format!("{member}: {cost}"))
@@ -320,6 +320,6 @@ pub(crate) fn moved(cluster: &Cluster, before: &[(&str, &str)]) -> Vec<String> {
 /// The settings of a member's container on its host.
 pub(crate) fn container(cluster: &Cluster, host: &str, member: &str) -> serde_json::Value {
     let text = file(cluster, &format!("hosts/{host}/docker-compose.yml"));
-    let compose = crate::targets::compose::ComposeFile::read(&text).unwrap();
+    let compose = crate::targets::compose::ComposeFile::parse(&text).unwrap();
     compose.services[member].0.clone()
 }

@@ -108,9 +108,9 @@ impl From<String> for Words {
 }
 
 /// A few names as a part of a sentence: `a, b and c`; of many, the first four and how many more there are.
-pub fn listed(things: impl IntoIterator<Item = impl fmt::Display>) -> String {
+pub fn format_list(items: impl IntoIterator<Item = impl fmt::Display>) -> String {
     const MAX_LISTED: usize = 4;
-    let mut all: Vec<String> = things.into_iter().map(|thing| thing.to_string()).collect();
+    let mut all: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
     if all.len() > MAX_LISTED + 1 {
         let more = all.len() - MAX_LISTED;
         all.truncate(MAX_LISTED);

@@ -18,7 +18,7 @@ pub enum Block {
     /// Sentences.
     Paragraph(Markdown),
     /// A picture beside the page.
-    Picture {
+    Image {
         /// The alternative text.
         alt: Markdown,
         /// Its file.
@@ -35,13 +35,13 @@ pub enum Block {
     /// Points.
     List(Vec<Markdown>),
     /// Points to tick off, in order.
-    Tasks(Vec<Markdown>),
+    Checklist(Vec<Markdown>),
     /// Steps, in order. What belongs to one of them stands below it.
     Steps(Vec<Vec<Block>>),
     /// Blocks that belong together, such as a sentence with the lines to type: no empty line is between them.
-    Together(Vec<Block>),
+    Group(Vec<Block>),
     /// A part that is shown to those who open it, below a line of plain text.
-    Folded(String, Vec<Block>),
+    Collapsible(String, Vec<Block>),
 }
 
 /// Prints a page.
@@ -58,7 +58,7 @@ pub fn print(blocks: &[Block]) -> String {
 
 /// Prints a page for people who also read its source, such as in a terminal: an empty line stands before each heading, and
 /// elsewhere only where Markdown needs one.
-pub(crate) fn print_densely(blocks: &[Block]) -> String {
+pub(crate) fn print_compact(blocks: &[Block]) -> String {
     let mut out = String::new();
     for (index, block) in blocks.iter().enumerate() {
         if index > 0 && needs_blank_line(&blocks[index - 1], block) {
@@ -74,13 +74,13 @@ fn needs_blank_line(before: &Block, after: &Block) -> bool {
     match before {
         Block::Comment(_) => false,
         Block::Heading(..) => matches!(after, Block::Heading(..)),
-        Block::Anchor(_) | Block::Paragraph(_) | Block::Picture { .. } => !matches!(
+        Block::Anchor(_) | Block::Paragraph(_) | Block::Image { .. } => !matches!(
             after,
             Block::Commands(_)
                 | Block::Output(_)
                 | Block::Diff(_)
                 | Block::List(_)
-                | Block::Tasks(_)
+                | Block::Checklist(_)
                 | Block::Steps(_)
         ),
         Block::Table(..)
@@ -88,10 +88,10 @@ fn needs_blank_line(before: &Block, after: &Block) -> bool {
         | Block::Output(_)
         | Block::Diff(_)
         | Block::List(_)
-        | Block::Tasks(_)
+        | Block::Checklist(_)
         | Block::Steps(_)
-        | Block::Together(_)
-        | Block::Folded(..) => true,
+        | Block::Group(_)
+        | Block::Collapsible(..) => true,
     }
 }
 
@@ -102,7 +102,7 @@ fn print_block(out: &mut String, block: &Block) {
         Block::Heading(level, text) => writeln!(out, "{} {text}", "#".repeat(*level)),
         Block::Anchor(name) => writeln!(out, "<a id=\"{name}\"></a>"),
         Block::Paragraph(text) => writeln!(out, "{text}"),
-        Block::Picture { alt, file } => writeln!(out, "![{alt}]({file})"),
+        Block::Image { alt, file } => writeln!(out, "![{alt}]({file})"),
         Block::Table(head, rows) => {
             print_row(out, head);
             print_row(out, &vec![Markdown("---".to_owned()); head.len()]);
@@ -115,18 +115,18 @@ fn print_block(out: &mut String, block: &Block) {
         Block::Output(text) => print_code(out, "text", text),
         Block::Diff(text) => print_code(out, "diff", text),
         Block::List(items) => print_items(out, "-", items),
-        Block::Tasks(items) => print_items(out, "- [ ]", items),
+        Block::Checklist(items) => print_items(out, "- [ ]", items),
         Block::Steps(steps) => {
             for (number, step) in (1..).zip(steps) {
                 print_step(out, &format!("{number}. "), step);
             }
             Ok(())
         }
-        Block::Together(blocks) => {
+        Block::Group(blocks) => {
             blocks.iter().for_each(|block| print_block(out, block));
             Ok(())
         }
-        Block::Folded(line, blocks) => {
+        Block::Collapsible(line, blocks) => {
             // Between tags of HTML, characters are escaped as HTML has it.
             let line = line.replace('&', "&amp;").replace('<', "&lt;");
             let inside = print(blocks);
@@ -279,7 +279,7 @@ mod tests {
             Block::Heading(2, cell("Title")),
             Block::Anchor("here".to_owned()),
             Block::Paragraph(Markdown::raw("See `it`.")),
-            Block::Picture {
+            Block::Image {
                 alt: cell("all"),
                 file: "topology.svg",
             },
@@ -290,9 +290,9 @@ mod tests {
             Block::Commands("echo '```'".to_owned()),
             Block::Output("ok".to_owned()),
             Block::List(vec![cell("one"), cell("two")]),
-            Block::Folded("a < b".to_owned(), vec![Block::Output("more".to_owned())]),
-            Block::Tasks(vec![cell("first")]),
-            Block::Together(vec![
+            Block::Collapsible("a < b".to_owned(), vec![Block::Output("more".to_owned())]),
+            Block::Checklist(vec![cell("first")]),
+            Block::Group(vec![
                 Block::Paragraph(cell("Type:")),
                 Block::Commands("true".to_owned()),
             ]),
@@ -369,7 +369,7 @@ mod tests {
             Block::Heading(2, cell("More")),
             Block::Steps(vec![vec![Block::Paragraph(cell("Wait."))]]),
         ];
-        insta::assert_snapshot!(print_densely(&page), @"
+        insta::assert_snapshot!(print_compact(&page), @"
         <!-- a -->
         # Title
         One.

@@ -4,7 +4,7 @@
 //! and the type of its value; or the first error. Argument types of functions and operators are checked, because a
 //! server does not start with an invalid expression. It does not know which series exist.
 //!
-//! The language is that of [`RELEASE`]. Where older releases differ, the query has a [`Feature`].
+//! The language is that of [`PROMETHEUS_RELEASE`]. Where older releases differ, the query has a [`Feature`].
 
 mod call;
 mod expression;
@@ -14,8 +14,8 @@ mod pattern;
 mod select;
 
 use crate::literal::Duration;
-pub use keywords::RELEASE;
-pub use lexer::duration;
+pub use keywords::PROMETHEUS_RELEASE;
+pub use lexer::parse_duration;
 pub(crate) use lexer::unquote;
 
 /// The series that an expression selects, and the type of its value.
@@ -33,7 +33,7 @@ pub struct Query {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Feature {
     /// Where it stands.
-    pub at: usize,
+    pub offset: usize,
     /// What it is, as in "Prometheus 2.48 has no …".
     pub name: String,
     /// The first release that has it; none when all old ones do.
@@ -66,7 +66,7 @@ pub struct Selector {
     /// The time range in `[5m]`; `None` for a subquery, which reads results and not samples.
     pub range: Option<Duration>,
     /// Where it begins.
-    pub at: usize,
+    pub offset: usize,
 }
 
 /// A condition on a label.
@@ -75,13 +75,13 @@ pub struct Matcher {
     /// The label.
     pub label: String,
     /// How it is compared.
-    pub compares: MatchOp,
+    pub op: MatchOp,
     /// The value to compare with.
     pub value: String,
     /// Where the label stands.
-    pub at: usize,
+    pub offset: usize,
     /// The position of the value, without the opening quote.
-    pub value_at: usize,
+    pub value_offset: usize,
 }
 
 /// How a label is compared.
@@ -90,18 +90,18 @@ pub enum MatchOp {
     /// `=`
     Equal,
     /// `!=`
-    Unequal,
+    NotEqual,
     /// `=~`
     Matches,
     /// `!~`
-    MatchesNot,
+    NotMatches,
 }
 
 /// An error in an expression.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ParseError {
     /// Where, in bytes from its beginning.
-    pub at: usize,
+    pub offset: usize,
     /// The problem, in lower case: the message follows the expression as its own sentence.
     pub reason: String,
 }
@@ -121,22 +121,22 @@ pub struct ParseError {
 ///
 /// # Errors
 /// The first place that is not valid PromQL.
-pub fn read(expression: &str) -> Result<Query, ParseError> {
-    let mut reader = Parser::new(expression);
-    let whole = reader.expression(0)?;
-    match reader.peek() {
+pub fn parse(expression: &str) -> Result<Query, ParseError> {
+    let mut parser = Parser::new(expression);
+    let whole = parser.parse_expression(0)?;
+    match parser.peek() {
         None => Ok(Query {
-            selectors: reader.selectors,
+            selectors: parser.selectors,
             value_type: whole.kind,
-            features: reader.features,
+            features: parser.features,
         }),
-        Some(')') => Err(error(reader.at, "`)` closes nothing")),
-        Some(_) => Err(reader.between()),
+        Some(')') => Err(error(parser.position, "`)` closes nothing")),
+        Some(_) => Err(parser.missing_operator_error()),
     }
 }
 
 /// A call of each function with all its arguments, and then one of each experiment, for whoever compares the tables with a server.
-pub fn calls() -> impl Iterator<Item = String> {
+pub fn sample_calls() -> impl Iterator<Item = String> {
     let functions = keywords::FUNCTIONS.iter().map(|function| {
         let takes = function.parameters.iter().map(|kind| match kind {
             Kind::Scalar => "1",
@@ -151,7 +151,7 @@ pub fn calls() -> impl Iterator<Item = String> {
         )
     });
     functions.chain(
-        keywords::EXPERIMENTS
+        keywords::EXPERIMENTAL_NAMES
             .iter()
             .map(|name| format!("{name}(up)")),
     )
@@ -159,7 +159,7 @@ pub fn calls() -> impl Iterator<Item = String> {
 
 struct Parser<'a> {
     text: &'a str,
-    at: usize,
+    position: usize,
     /// How many expressions are being read, one inside the other.
     depth: usize,
     selectors: Vec<Selector>,
@@ -169,7 +169,7 @@ struct Parser<'a> {
 /// A part of an expression, as the surrounding expression sees it.
 #[derive(Clone, Copy)]
 struct Operand {
-    at: usize,
+    offset: usize,
     kind: Kind,
     form: Form,
 }
@@ -189,7 +189,7 @@ impl<'a> Parser<'a> {
     fn new(text: &'a str) -> Self {
         Self {
             text,
-            at: 0,
+            position: 0,
             depth: 0,
             selectors: Vec::new(),
             features: Vec::new(),
@@ -197,9 +197,9 @@ impl<'a> Parser<'a> {
     }
 
     /// Notes a part that releases before this one refuse.
-    fn newer(&mut self, at: usize, name: impl Into<String>, since: &'static str) {
+    fn record_feature(&mut self, offset: usize, name: impl Into<String>, since: &'static str) {
         self.features.push(Feature {
-            at,
+            offset,
             name: name.into(),
             since: Some(since),
             until: None,
@@ -209,25 +209,25 @@ impl<'a> Parser<'a> {
 
 impl Operand {
     /// A part that has no suffixes of its own.
-    fn new(at: usize, kind: Kind) -> Self {
+    fn new(offset: usize, kind: Kind) -> Self {
         let form = Form::Other;
-        Self { at, kind, form }
+        Self { offset, kind, form }
     }
 }
 
-fn error(at: usize, why: impl Into<String>) -> ParseError {
+fn error(offset: usize, why: impl Into<String>) -> ParseError {
     ParseError {
-        at,
+        offset,
         reason: why.into(),
     }
 }
 
 impl Selector {
     /// The name of the series, wherever it is said: before the braces or as `__name__="…"` between them.
-    pub fn series(&self) -> Option<&str> {
+    pub fn series_name(&self) -> Option<&str> {
         let mut matchers = self.matchers.iter();
-        let named = matchers
-            .find(|matcher| matcher.label == "__name__" && matcher.compares == MatchOp::Equal);
+        let named =
+            matchers.find(|matcher| matcher.label == "__name__" && matcher.op == MatchOp::Equal);
         let name = self.name.as_deref();
         name.or(named.map(|matcher| matcher.value.as_str()))
     }

@@ -27,7 +27,7 @@ use std::fmt;
 use crate::component::{ChangedDefault, Cluster, Leftover};
 use crate::file_tree::{File, FileTree, TreePath, header};
 use crate::localization::Language;
-use crate::migrations::settings::{UNVERSIONED, current_name, stored_name};
+use crate::migrations::settings::{UNVERSIONED_RELEASE, current_name, stored_name};
 use crate::model::leaves::{Leaf, Leaves, Nested as _};
 use crate::model::requirements::packages;
 use crate::model::{
@@ -42,13 +42,13 @@ use crate::yaml::Node;
 pub const NAME: &str = "settings.txt";
 
 /// The option that records the cluster's name on its hosts.
-const FORMERLY: &str = "formerly";
+const FORMER_NAME_OPTION: &str = "formerly";
 
 /// The option that records how far a store is encrypted.
-pub const ENCRYPTION: &str = ChangedDefault::ENCRYPTION;
+pub const ENCRYPTION_OPTION: &str = ChangedDefault::ENCRYPTION_OPTION;
 
 /// The options of the cluster and the inventory that are lists, and those that all components have.
-const LISTS: &[&str] = &[
+const LIST_OPTIONS: &[&str] = &[
     "accept",
     "book",
     "connection_files",
@@ -73,12 +73,12 @@ const LISTS: &[&str] = &[
 ];
 
 /// The leaves with the order of the inventory's tables.
-const ORDERS: [&str; 2] = ["hosts.order", "networks.order"];
+const ORDER_LEAVES: [&str; 2] = ["hosts.order", "networks.order"];
 
 // The starts of the lines that are no settings. A reader that does not know one skips it.
-const OF_LURUS: &str = "compiler ";
-const OF_INVENTORY: &str = "inventory ";
-const OF_SETTING: &str = "  ";
+const COMPILER_PREFIX: &str = "compiler ";
+const INVENTORY_PREFIX: &str = "inventory ";
+const LEAF_PREFIX: &str = "  ";
 
 /// All settings of a cluster, by subject.
 #[derive(Clone, Debug, Default)]
@@ -105,7 +105,7 @@ pub struct Record {
     /// The components whose data depends on their image; empty for a record that was read from a file.
     stores: BTreeMap<Subject, images::Store>,
     /// The images that were left out, which an older file may still list.
-    unused: BTreeSet<Subject>,
+    unused_images: BTreeSet<Subject>,
 }
 
 /// The subject of a setting.
@@ -166,12 +166,12 @@ impl Record {
     pub fn of(cluster: &Cluster) -> Self {
         let Cluster {
             name,
-            formerly,
+            former_name,
             prefix,
             languages,
             inventory,
             network,
-            trusted,
+            trusted_networks,
             trusts_public,
             // Each store has a line of its own.
             encryption: _,
@@ -203,7 +203,7 @@ impl Record {
             requirements,
             // Commands set this, and no description.
             is_variant: _,
-            pinned,
+            pinned_members,
             components,
             // A description with refused values is not compiled.
             refused: _,
@@ -212,22 +212,22 @@ impl Record {
             name: Some(name.value.to_string()),
             version: Some(env!("CARGO_PKG_VERSION").to_owned()),
             upgrades: upgrades(cluster).collect(),
-            changed_defaults: changed_defaults::of_cluster(cluster),
+            changed_defaults: changed_defaults::cluster_defaults(cluster),
             ..Self::default()
         };
-        record.record_all(FORMERLY, formerly);
+        record.record_all(FORMER_NAME_OPTION, former_name);
         // Setting the default explicitly does not change the running cluster.
         let prefix = prefix.iter().filter(|set| set.value != Prefix::Lurus);
         record.record_all("prefix", prefix);
         record.record_all("book", languages);
         record.record_all("network", network);
-        record.record_all("trusts", trusted);
-        for (component, members) in pinned {
+        record.record_all("trusts", trusted_networks);
+        for (component, members) in pinned_members {
             for (member, host) in members {
                 let subject = Subject::Component(component.to_string());
                 record.record(
                     subject,
-                    &pinned_members::option(member),
+                    &pinned_members::pin_option(member),
                     host.name().to_owned(),
                     None,
                 );
@@ -242,18 +242,18 @@ impl Record {
         record.record_all("target", targets);
         record.record_all("without_target", without_targets);
         record.record_all("connection_files", connection_files);
-        let mut say_nested =
+        let mut record_nested =
             |option: &str, value: String, origin: &Origin, add: &dyn Fn(&mut Leaves)| {
                 let declared = record.record(Subject::Cluster, option, value, Some(origin.clone()));
-                declared.detail(option, add);
+                declared.set_leaves(option, add);
             };
         for Setting { value, origin } in logins {
-            say_nested("registry_login", value.to_string(), origin, &|leaves| {
+            record_nested("registry_login", value.to_string(), origin, &|leaves| {
                 value.leaves(leaves)
             });
         }
         for Setting { value, origin } in recovers {
-            say_nested("recovers", value.to_string(), origin, &|leaves| {
+            record_nested("recovers", value.to_string(), origin, &|leaves| {
                 value.leaves(leaves)
             });
         }
@@ -262,7 +262,7 @@ impl Record {
             let except: String = except.map(|name| format!(" without {name}")).collect();
             let time = value.within.as_ref();
             let within = time.map_or_default(|time| format!(" within {}", time.value));
-            say_nested(
+            record_nested(
                 "survives",
                 format!("{value}{within}{except}"),
                 origin,
@@ -271,7 +271,7 @@ impl Record {
         }
         for Setting { value, origin } in secrets {
             if let Some(from) = given.get(value) {
-                say_nested("secret", value.to_string(), origin, &|leaves| {
+                record_nested("secret", value.to_string(), origin, &|leaves| {
                     leaves.name(value);
                     if *from == Cluster::unnamed_issuer() {
                         return;
@@ -283,38 +283,38 @@ impl Record {
                 });
             }
         }
-        let mut say = |option: &str, value: String, origin: &Origin| {
+        let mut record_value = |option: &str, value: String, origin: &Origin| {
             record.record(Subject::Cluster, option, value, Some(origin.clone()));
         };
         for Setting { value, origin } in secrets {
             if !given.contains_key(value) {
-                say("shared_secret", value.to_string(), origin);
+                record_value("shared_secret", value.to_string(), origin);
             }
             if let Some(key) = keys.get(value) {
-                say("key", format!("{value}: {key}"), origin);
+                record_value("key", format!("{value}: {key}"), origin);
             }
         }
         for rule in rules {
-            say("rules", rule.code.to_owned(), &name.origin);
+            record_value("rules", rule.code.to_owned(), &name.origin);
         }
         for requirement in requirements {
-            say("require", requirement.name.clone(), &requirement.origin);
+            record_value("require", requirement.name.clone(), &requirement.origin);
         }
         for (target, collectors) in monitors {
             let value = format!("{} from {collectors}", target.value);
-            say("monitors", value, &target.origin);
+            record_value("monitors", value, &target.origin);
         }
         for accepted in accepted {
-            say("accept", accepted.to_string(), &accepted.origin);
+            record_value("accept", accepted.to_string(), &accepted.origin);
         }
         if let Some(origin) = without_connection_files {
-            say("without_connection_files", true.to_string(), origin);
+            record_value("without_connection_files", true.to_string(), origin);
         }
         if let Some(origin) = without_failover {
-            say("without_failover", true.to_string(), origin);
+            record_value("without_failover", true.to_string(), origin);
         }
         if let Some(origin) = disposable {
-            say("disposable", true.to_string(), origin);
+            record_value("disposable", true.to_string(), origin);
         }
         for (what, target) in omitted {
             let on = &target.value;
@@ -381,13 +381,14 @@ impl Record {
                 let mut declared = RecordedValue {
                     value: set.value,
                     leaves: Vec::new(),
-                    is_item: shape.map_or(LISTS.contains(&set.option), |shape| shape.is_item),
+                    is_item: shape
+                        .map_or(LIST_OPTIONS.contains(&set.option), |shape| shape.is_item),
                     origin: Some(set.origin),
                     cost: Some(set.cost),
                     cost_when_new: option.map_or(Some(set.cost), OptionDoc::cost_when_new),
                 };
                 if let Some(nested) = shape.and_then(|shape| shape.nested) {
-                    declared.detail(set.option, &|leaves| nested.leaves(leaves));
+                    declared.set_leaves(set.option, &|leaves| nested.leaves(leaves));
                 }
                 let key = (subject.clone(), set.option.to_owned());
                 record.values.entry(key).or_default().push(declared);
@@ -418,7 +419,7 @@ impl Record {
             ..RecordedValue::default()
         };
         self.values
-            .insert((store, ENCRYPTION.to_owned()), vec![declared]);
+            .insert((store, ENCRYPTION_OPTION.to_owned()), vec![declared]);
     }
 
     fn record_inventory(&mut self, inventory: &Inventory) {
@@ -428,7 +429,7 @@ impl Record {
                 .networks()
                 .iter()
                 .map(|network| network.name.as_str());
-            for (path, names) in ORDERS
+            for (path, names) in ORDER_LEAVES
                 .into_iter()
                 .zip([Vec::from_iter(hosts), Vec::from_iter(networks)])
             {
@@ -514,40 +515,40 @@ impl Record {
             Some(cores_origin.clone()),
         );
         if let Some(instance) = instance {
-            declared.detail("", &|leaves| {
+            declared.set_leaves("", &|leaves| {
                 leaves.value("cores", cores);
                 leaves.value("instance", instance);
             });
         }
-        let mut say = |option: &str, value: String, origin: &Origin| {
+        let mut record_value = |option: &str, value: String, origin: &Origin| {
             self.record(subject.clone(), option, value, Some(origin.clone()));
         };
         for address in addresses {
-            let value = moved::print_address(address.ip, address.network.as_ref());
-            say("address", value, &address.origin);
+            let value = moved::format_address(address.ip, address.network.as_ref());
+            record_value("address", value, &address.origin);
         }
-        say("memory", memory.to_string(), memory_origin);
-        say("disk", disk.to_string(), disk_origin);
+        record_value("memory", memory.to_string(), memory_origin);
+        record_value("disk", disk.to_string(), disk_origin);
         if let Some(kind) = disk_kind {
-            say("disk_kind", kind.value.to_string(), &kind.origin);
+            record_value("disk_kind", kind.value.to_string(), &kind.origin);
         }
         if let Some(zone) = zone {
-            say("zone", zone.to_string(), zone_origin);
+            record_value("zone", zone.to_string(), zone_origin);
         }
         for public in host.public_addresses() {
-            say(public.key(), public.ip.to_string(), &public.origin);
+            record_value(public.key(), public.ip.to_string(), &public.origin);
         }
         if let Some(Setting { value, origin }) = ssh_address {
-            say("ssh_address", value.to_string(), origin);
+            record_value("ssh_address", value.to_string(), origin);
         }
         if let Some(Setting { value, origin }) = ssh_user {
-            say("ssh_user", value.to_string(), origin);
+            record_value("ssh_user", value.to_string(), origin);
         }
         if let Some(Setting { value, origin }) = ssh_port {
-            say("ssh_port", value.to_string(), origin);
+            record_value("ssh_port", value.to_string(), origin);
         }
         for Setting { value, origin } in open_ports {
-            say("open_ports", value.to_string(), origin);
+            record_value("open_ports", value.to_string(), origin);
         }
     }
 
@@ -561,7 +562,7 @@ impl Record {
         let all = self.values.entry((subject, option.to_owned())).or_default();
         all.push(RecordedValue {
             value,
-            is_item: LISTS.contains(&option),
+            is_item: LIST_OPTIONS.contains(&option),
             origin,
             ..RecordedValue::default()
         });
@@ -581,15 +582,17 @@ impl Record {
     /// Reads the output of [`Record::tree`]. Other lines are skipped, such as conflict markers.
     pub fn parse(text: &str) -> Self {
         let mut record = Self {
-            name: renamed::cluster_of(text).map(str::to_owned),
+            name: renamed::parse_cluster_name(text).map(str::to_owned),
             ..Self::default()
         };
         let mut lines = text.lines().peekable();
         while let Some(line) = lines.next() {
-            if let Some(version) = leaves::read(OF_LURUS, line) {
+            if let Some(version) = leaves::parse_leaf(COMPILER_PREFIX, line) {
                 record.version = Some(version.value);
             }
-            record.inventory.extend(leaves::read(OF_INVENTORY, line));
+            record
+                .inventory
+                .extend(leaves::parse_leaf(INVENTORY_PREFIX, line));
             let Some((what, value)) = line.split_once(" = ") else {
                 continue;
             };
@@ -607,13 +610,15 @@ impl Record {
                 let stored = next();
                 let option = current_name(record.kind(&subject), &stored);
                 let declared = record.record(subject, option, value, None);
-                while let Some(line) = lines.next_if(|line| line.starts_with(OF_SETTING)) {
-                    declared.leaves.extend(leaves::read(OF_SETTING, line));
+                while let Some(line) = lines.next_if(|line| line.starts_with(LEAF_PREFIX)) {
+                    declared
+                        .leaves
+                        .extend(leaves::parse_leaf(LEAF_PREFIX, line));
                 }
             }
         }
         if record.version.is_none() && !record.values.is_empty() {
-            record.version = Some(UNVERSIONED.to_owned());
+            record.version = Some(UNVERSIONED_RELEASE.to_owned());
             record.is_incomplete = true;
         }
         record
@@ -621,7 +626,7 @@ impl Record {
 
     /// The value of a subject's own line, which for a component is its kind.
     fn kind(&self, subject: &Subject) -> &str {
-        self.one(subject, "").unwrap_or_default()
+        self.single_value(subject, "").unwrap_or_default()
     }
 
     /// The subject of a setting.
@@ -630,8 +635,10 @@ impl Record {
     }
 
     /// The cluster's name on its hosts, if it differs from its current name.
-    pub fn known_as(&self) -> Option<&str> {
-        let declared = self.values.get(&(Subject::Cluster, FORMERLY.to_owned()))?;
+    pub fn former_name(&self) -> Option<&str> {
+        let declared = self
+            .values
+            .get(&(Subject::Cluster, FORMER_NAME_OPTION.to_owned()))?;
         declared.first().map(|declared| declared.value.as_str())
     }
 
@@ -639,15 +646,15 @@ impl Record {
     /// that fact.
     pub fn changes(&self, new: &Self) -> Vec<Change> {
         let renamed = self.renamed_hosts(new);
-        let mut changes = self.new_names(&renamed, new);
-        let old = self.with_hosts(&renamed, new);
+        let mut changes = self.rename_changes(&renamed, new);
+        let old = self.with_renamed_hosts(&renamed, new);
         let none = Vec::new();
         let keys: BTreeSet<_> = old.values.keys().chain(new.values.keys()).collect();
         for key in keys {
             let (subject, option) = key;
             let is_detail =
                 !option.is_empty() && old.has_subject(subject) != new.has_subject(subject);
-            if is_detail || new.unused.contains(subject) {
+            if is_detail || new.unused_images.contains(subject) {
                 continue;
             }
             let all_before = old.values.get(key).unwrap_or(&none);
@@ -660,7 +667,7 @@ impl Record {
                 declared.or(default).map(str::to_owned)
             };
             let may_replace = leftover.is_none_or(|leftover| leftover.has_data);
-            for (before, after) in leftover::pairs(all_before, all_after, may_replace) {
+            for (before, after) in leftover::pair_values(all_before, all_after, may_replace) {
                 if value(before) == value(after) {
                     // The description now spells out the default, or no longer does.
                     continue;
@@ -669,7 +676,7 @@ impl Record {
                 // A replacement of another kind does not find the old data.
                 let is_component = matches!(subject, Subject::Component(_));
                 let is_replaced = is_component && option.is_empty() && both.is_some();
-                let too_far = both.and_then(|(before, after)| {
+                let unsupported_upgrade = both.and_then(|(before, after)| {
                     let Subject::Image(name) = subject else {
                         return None;
                     };
@@ -679,12 +686,13 @@ impl Record {
                 let left = left.and_then(|(left, before)| left.of(before, after, all_after));
                 // Only things with data are paired with one of another name.
                 let loses_data = both.is_some() && left.is_some();
-                let priced = new.costs.get(subject).and_then(|costs| {
+                let declared_cost = new.costs.get(subject).and_then(|costs| {
                     let values = [before, after].map(|declared| Some(declared?.value.as_str()));
                     costs(option, values[0], values[1])
                 });
-                let is_in_data = default.is_some() && priced.is_none();
-                let is_danger = is_replaced || loses_data || too_far.is_some() || is_in_data;
+                let is_in_data = default.is_some() && declared_cost.is_none();
+                let is_danger =
+                    is_replaced || loses_data || unsupported_upgrade.is_some() || is_in_data;
                 changes.push(Change {
                     subject: subject.clone(),
                     option: option.to_owned(),
@@ -693,16 +701,18 @@ impl Record {
                     origin: after.and_then(|declared| declared.origin.clone()),
                     cost: match is_danger {
                         true => Some(OptionCost::DataDanger),
-                        false if priced.is_some() => priced.map(|priced| priced.cost),
+                        false if declared_cost.is_some() => {
+                            declared_cost.map(|declared_cost| declared_cost.cost)
+                        }
                         false => after.and_then(|declared| match before {
                             Some(_) => declared.cost,
                             None => declared.cost_when_new,
                         }),
                     },
-                    instead: too_far
+                    instead: unsupported_upgrade
                         .map(|upgrade| upgrade.instead.to_owned())
                         .or(left)
-                        .or_else(|| Some(priced?.told?.to_owned())),
+                        .or_else(|| Some(declared_cost?.warning?.to_owned())),
                     changed_default: None,
                 });
             }
@@ -732,7 +742,10 @@ fn upgrades(cluster: &Cluster) -> impl Iterator<Item = &'static Upgrade> {
 }
 
 /// The values that the others lack, as often as they lack them.
-fn missing<'a>(these: &'a [RecordedValue], others: &[RecordedValue]) -> Vec<&'a RecordedValue> {
+fn missing_values<'a>(
+    these: &'a [RecordedValue],
+    others: &[RecordedValue],
+) -> Vec<&'a RecordedValue> {
     let mut others: Vec<&str> = others
         .iter()
         .map(|declared| declared.value.as_str())
@@ -752,11 +765,11 @@ fn missing<'a>(these: &'a [RecordedValue], others: &[RecordedValue]) -> Vec<&'a 
 impl fmt::Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(version) = self.version.as_ref().filter(|_| !self.is_incomplete) {
-            writeln!(f, "\n{OF_LURUS}version = \"{version}\"")?;
+            writeln!(f, "\n{COMPILER_PREFIX}version = \"{version}\"")?;
         }
         for leaf in &self.inventory {
             writeln!(f)?;
-            leaves::write(f, OF_INVENTORY, std::slice::from_ref(leaf))?;
+            leaves::write_leaves(f, INVENTORY_PREFIX, std::slice::from_ref(leaf))?;
         }
         let stored = self.values.iter().map(|((subject, option), declared)| {
             ((subject, stored_name(self.kind(subject), option)), declared)
@@ -778,7 +791,7 @@ impl fmt::Display for Record {
             for declared in declared {
                 let value = Node::str(declared.value.as_str()).to_json();
                 write!(f, "{} = {value}", words.join(" "))?;
-                leaves::write(f, OF_SETTING, &declared.leaves)?;
+                leaves::write_leaves(f, LEAF_PREFIX, &declared.leaves)?;
             }
         }
         Ok(())
@@ -822,18 +835,21 @@ fn list_difference(before: &str, after: &str) -> Option<String> {
         return None;
     }
     let [before, after] = [before, after].map(|list| list.split(", ").collect::<Vec<_>>());
-    let (gone, kept): (Vec<_>, Vec<_>) = before.iter().partition(|item| !after.contains(item));
+    let (removed, kept): (Vec<_>, Vec<_>) = before.iter().partition(|item| !after.contains(item));
     let (added, still): (Vec<_>, Vec<_>) = after.iter().partition(|item| !before.contains(item));
     if kept.is_empty() || kept != still {
         return None;
     }
-    let said = |items: Vec<&str>, what| {
+    let describe_items = |items: Vec<&str>, what| {
         (!items.is_empty()).then(|| format!("{} {what}", items.join(", ")))
     };
-    let parts: Vec<String> = [said(added, "added"), said(gone, "gone")]
-        .into_iter()
-        .flatten()
-        .collect();
+    let parts: Vec<String> = [
+        describe_items(added, "added"),
+        describe_items(removed, "gone"),
+    ]
+    .into_iter()
+    .flatten()
+    .collect();
     Some(parts.join("; "))
 }
 

@@ -30,13 +30,13 @@ use serde_json::Value;
 /// could do about it, so the error is not a value.
 #[track_caller]
 pub fn render<T: Serialize>(name: &str, template: &str, data: &T) -> String {
-    static REGISTRY: LazyLock<Handlebars<'static>> = LazyLock::new(strict);
+    static REGISTRY: LazyLock<Handlebars<'static>> = LazyLock::new(strict_registry);
     // A closure in place of `match` would hide the caller.
     let data = match Context::wraps(data) {
         Ok(data) => data,
         Err(error) => panic!("the data of template {name}: {error}"),
     };
-    match compiled(name, template).renders(&REGISTRY, &data, &mut RenderContext::new(None)) {
+    match cached_template(name, template).renders(&REGISTRY, &data, &mut RenderContext::new(None)) {
         Ok(text) => text,
         Err(error) => panic!("template {name}: {error}"),
     }
@@ -45,10 +45,12 @@ pub fn render<T: Serialize>(name: &str, template: &str, data: &T) -> String {
 /// The parsed template: a large cluster renders the same few thousands of times, and parsing one takes longer than filling
 /// it.
 #[track_caller]
-fn compiled(name: &str, template: &str) -> Arc<Template> {
-    static COMPILED: Mutex<BTreeMap<String, Arc<Template>>> = Mutex::new(BTreeMap::new());
+fn cached_template(name: &str, template: &str) -> Arc<Template> {
+    static TEMPLATE_CACHE: Mutex<BTreeMap<String, Arc<Template>>> = Mutex::new(BTreeMap::new());
     // A panic while the lock was held leaves the map intact: a template that does not parse is never inserted.
-    let mut known = COMPILED.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut known = TEMPLATE_CACHE
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner);
     match known.get(template) {
         Some(compiled) => Arc::clone(compiled),
         None => {
@@ -59,7 +61,7 @@ fn compiled(name: &str, template: &str) -> Arc<Template> {
     }
 }
 
-fn strict() -> Handlebars<'static> {
+fn strict_registry() -> Handlebars<'static> {
     let mut registry = Handlebars::new();
     registry.set_strict_mode(true);
     registry.register_escape_fn(handlebars::no_escape);
@@ -147,26 +149,26 @@ impl fmt::Display for PathStep {
 #[track_caller]
 pub(crate) fn expressions(template: &str) -> Vec<Expression> {
     let template = compile("to be checked", template);
-    let mut walk = Walk {
+    let mut walk = TemplateVisitor {
         scopes: vec![Scope::root()],
-        parts: BTreeMap::new(),
+        partials: BTreeMap::new(),
         line: 1,
-        found: Vec::new(),
+        expressions: Vec::new(),
     };
-    walk.template(&template);
-    walk.found
+    walk.visit_template(&template);
+    walk.expressions
 }
 
 /// The first step of the path that the example does not have.
 fn missing_field(example: &Value, path: &[PathStep]) -> Option<String> {
-    let mut here = vec![example];
+    let mut current_values = vec![example];
     for (done, step) in path.iter().enumerate() {
         let place = || match &path[..done] {
             [] => "the data".to_owned(),
             steps => steps.iter().map(PathStep::to_string).collect(),
         };
         let mut next = Vec::new();
-        for value in here {
+        for value in current_values {
             match (step, value) {
                 (PathStep::Field(name), Value::Object(fields)) => match fields.get(name) {
                     Some(value) => next.push(value),
@@ -195,7 +197,7 @@ fn missing_field(example: &Value, path: &[PathStep]) -> Option<String> {
                 place()
             ));
         }
-        here = next;
+        current_values = next;
     }
     None
 }
@@ -223,17 +225,17 @@ impl Scope {
     }
 }
 
-struct Walk<'t> {
+struct TemplateVisitor<'t> {
     /// The innermost scope is the last; there is always one.
     scopes: Vec<Scope>,
     /// What the template says several times, by name.
-    parts: BTreeMap<String, &'t Template>,
+    partials: BTreeMap<String, &'t Template>,
     line: usize,
-    found: Vec<Expression>,
+    expressions: Vec<Expression>,
 }
 
-impl<'t> Walk<'t> {
-    fn template(&mut self, template: &'t Template) {
+impl<'t> TemplateVisitor<'t> {
+    fn visit_template(&mut self, template: &'t Template) {
         for (index, element) in template.elements.iter().enumerate() {
             // An `else if` has no place of its own: it keeps the one of its block.
             if let Some(place) = template.mapping.get(index) {
@@ -242,10 +244,10 @@ impl<'t> Walk<'t> {
             match element {
                 TemplateElement::RawString(_) | TemplateElement::Comment(_) => {}
                 TemplateElement::Expression(tag) | TemplateElement::HtmlExpression(tag) => {
-                    self.expression(tag)
+                    self.visit_expression(tag)
                 }
-                TemplateElement::HelperBlock(block) => self.block(block),
-                TemplateElement::PartialExpression(tag) => self.part(tag),
+                TemplateElement::HelperBlock(block) => self.visit_block(block),
+                TemplateElement::PartialExpression(tag) => self.visit_partial(tag),
                 TemplateElement::DecoratorBlock(tag)
                     if tag.name.as_name() == Some("inline") && tag.template.is_some() =>
                 {
@@ -253,7 +255,7 @@ impl<'t> Walk<'t> {
                         (tag.params.first(), &tag.template)
                     {
                         let name = name.as_str().unwrap_or_default();
-                        self.parts.insert(name.to_owned(), text);
+                        self.partials.insert(name.to_owned(), text);
                     }
                 }
                 TemplateElement::PartialBlock(tag)
@@ -268,48 +270,49 @@ impl<'t> Walk<'t> {
     }
 
     /// The text that stands at the top of the template, read as if it stood here.
-    fn part(&mut self, tag: &'t DecoratorTemplate) {
+    fn visit_partial(&mut self, tag: &'t DecoratorTemplate) {
         let name = tag.name.as_name().unwrap_or_default();
         // While it is read it has no name, so it cannot contain itself.
-        let Some(template) = self.parts.remove(name).filter(|_| tag.params.is_empty()) else {
+        let Some(template) = self.partials.remove(name).filter(|_| tag.params.is_empty()) else {
             self.refuse(&tag.name, "no `{{#*inline}}` above has this name");
             return;
         };
         let line = self.line;
         let given = BTreeMap::from_iter(&tag.hash);
         let given = given.into_iter();
-        let mut arguments = self.innermost().arguments.clone();
-        arguments.extend(given.map(|(name, value)| (name.to_string(), self.parameter(value))));
+        let mut arguments = self.innermost_scope().arguments.clone();
+        arguments
+            .extend(given.map(|(name, value)| (name.to_string(), self.visit_parameter(value))));
         let scope = Scope {
-            base: self.innermost().base.clone(),
+            base: self.innermost_scope().base.clone(),
             names: BTreeMap::new(),
             arguments,
-            in_loop: self.innermost().in_loop,
+            in_loop: self.innermost_scope().in_loop,
         };
         let outside = mem::replace(&mut self.scopes, vec![scope]);
-        self.template(template);
+        self.visit_template(template);
         self.scopes = outside;
-        self.parts.insert(name.to_owned(), template);
+        self.partials.insert(name.to_owned(), template);
         self.line = line;
     }
 
-    fn expression(&mut self, tag: &HelperTemplate) {
+    fn visit_expression(&mut self, tag: &HelperTemplate) {
         if tag.params.is_empty() && tag.hash.is_empty() {
-            self.parameter(&tag.name);
+            self.visit_parameter(&tag.name);
         } else {
-            self.refuse(&tag.name, COMPUTES);
+            self.refuse(&tag.name, NO_LOGIC_MESSAGE);
         }
     }
 
-    fn block(&mut self, block: &'t HelperTemplate) {
+    fn visit_block(&mut self, block: &'t HelperTemplate) {
         let line = self.line;
         let reads = block
             .params
             .first()
-            .and_then(|parameter| self.parameter(parameter));
+            .and_then(|parameter| self.visit_parameter(parameter));
         let inner = match block.name.as_name() {
             Some("if" | "unless") => None,
-            Some("with") => Some(self.scope_of(block, reads, self.innermost().in_loop)),
+            Some("with") => Some(self.scope_of(block, reads, self.innermost_scope().in_loop)),
             Some("each") => {
                 let item = reads.map(|mut path| {
                     path.push(PathStep::Item);
@@ -318,20 +321,20 @@ impl<'t> Walk<'t> {
                 Some(self.scope_of(block, item, true))
             }
             Some(_) | None => {
-                self.refuse(&block.name, COMPUTES);
+                self.refuse(&block.name, NO_LOGIC_MESSAGE);
                 return;
             }
         };
         let depth = self.scopes.len();
         self.scopes.extend(inner);
         if let Some(template) = &block.template {
-            self.template(template);
+            self.visit_template(template);
         }
         self.scopes.truncate(depth);
         // The part after `else` belongs to the outside of the block, and has its line if it has none of its own.
         self.line = line;
         if let Some(inverse) = &block.inverse {
-            self.template(inverse);
+            self.visit_template(inverse);
         }
     }
 
@@ -363,20 +366,20 @@ impl<'t> Walk<'t> {
     }
 
     /// Notes what a parameter reads, and returns it if it is data.
-    fn parameter(&mut self, parameter: &Parameter) -> Option<Vec<PathStep>> {
+    fn visit_parameter(&mut self, parameter: &Parameter) -> Option<Vec<PathStep>> {
         match parameter {
             Parameter::Literal(_) => None,
-            Parameter::Name(text) => self.path(text),
-            Parameter::Path(_) => self.path(parameter.as_name()?),
+            Parameter::Name(text) => self.visit_path(text),
+            Parameter::Path(_) => self.visit_path(parameter.as_name()?),
             Parameter::Subexpression(inner) => {
-                self.report(inner.name(), Err(COMPUTES.to_owned()));
+                self.report(inner.name(), Err(NO_LOGIC_MESSAGE.to_owned()));
                 None
             }
             other => unreachable!("a parameter that is unknown here: {other:?}"),
         }
     }
 
-    fn path(&mut self, text: &str) -> Option<Vec<PathStep>> {
+    fn visit_path(&mut self, text: &str) -> Option<Vec<PathStep>> {
         let reads = self.resolve(text).transpose()?;
         self.report(text, reads.clone());
         reads.ok()
@@ -447,19 +450,19 @@ impl<'t> Walk<'t> {
     }
 
     fn report(&mut self, text: &str, reads: Result<Vec<PathStep>, String>) {
-        self.found.push(Expression {
+        self.expressions.push(Expression {
             text: text.to_owned(),
             line: self.line,
             reads,
         });
     }
 
-    fn innermost(&self) -> &Scope {
+    fn innermost_scope(&self) -> &Scope {
         self.scopes.last().expect("the root scope is never left")
     }
 }
 
-const COMPUTES: &str = "a template does not compute, it has #if, #unless, #each and #with only; give its struct one more field";
+const NO_LOGIC_MESSAGE: &str = "a template does not compute, it has #if, #unless, #each and #with only; give its struct one more field";
 
 /// The names of a path: separated by `.` or `/`, and in brackets where they have such a character themselves.
 fn segments(path: &str) -> Vec<String> {

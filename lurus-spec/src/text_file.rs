@@ -21,7 +21,7 @@ pub enum Dialect {
 }
 
 /// The variables of an env file, each after its line number; `None` for a line that sets none.
-pub fn variables(
+pub fn parse_variables(
     text: &str,
     dialect: Dialect,
 ) -> impl Iterator<Item = (usize, Option<(&str, String)>)> {
@@ -30,13 +30,13 @@ pub fn variables(
             Dialect::Verbatim => line
                 .split_once('=')
                 .map(|(name, value)| (name, value.to_owned())),
-            Dialect::Quoted => quoted_variable(line.trim()),
+            Dialect::Quoted => parse_quoted_variable(line.trim()),
         };
         (number, variable)
     })
 }
 
-fn quoted_variable(line: &str) -> Option<(&str, String)> {
+fn parse_quoted_variable(line: &str) -> Option<(&str, String)> {
     let (name, value) = line.trim_prefix("export ").split_once('=')?;
     let quoted = value.trim_start();
     let Some(quote) = quoted.chars().next().filter(|c| matches!(c, '"' | '\'')) else {
@@ -47,12 +47,12 @@ fn quoted_variable(line: &str) -> Option<(&str, String)> {
     };
     let (value, rest) = quoted[1..].split_once(quote)?;
     let has_escapes = value.ends_with('\\') || quote == '"' && value.contains('\\');
-    let ends = rest.is_empty() || rest.trim_start().starts_with('#');
+    let is_at_end = rest.is_empty() || rest.trim_start().starts_with('#');
     let value = match quote {
         '"' => value.replace("$$", "$"),
         _ => value.to_owned(),
     };
-    (ends && !has_escapes).then_some((name.trim(), value))
+    (is_at_end && !has_escapes).then_some((name.trim(), value))
 }
 
 #[cfg(test)]
@@ -62,7 +62,7 @@ mod tests {
     #[test]
     fn the_dialects_differ_only_within_a_line() {
         let text = "\u{FEFF}A='a' # b\r\n\r\n  # comment\nexport B=$$\nC";
-        let read = |dialect| Vec::from_iter(variables(text, dialect));
+        let read = |dialect| Vec::from_iter(parse_variables(text, dialect));
         let set = |name, value: &str| Some((name, value.to_owned()));
         let verbatim = [
             (1, set("A", "'a' # b")),

@@ -27,8 +27,8 @@ fn clusters_of_the_repository(c: &mut Criterion) {
         group.bench_function(cluster.name.value.as_str(), |b| {
             // What was made is used by whoever compiles: how long it takes to be freed is not counted, and it is freed before
             // the next one is made, as the system's memory is not what is measured.
-            let made = || compile(black_box(&cluster)).expect("it passes the checks");
-            b.iter_batched(|| (), |()| made(), BatchSize::PerIteration);
+            let run_compile = || compile(black_box(&cluster)).expect("it passes the checks");
+            b.iter_batched(|| (), |()| run_compile(), BatchSize::PerIteration);
         });
     }
     group.finish();
@@ -65,8 +65,8 @@ fn many_services(c: &mut Criterion) {
         let cluster = services(count);
         group.throughput(Throughput::Elements(count.into()));
         group.bench_function(BenchmarkId::from_parameter(count), |b| {
-            let made = || compile(black_box(&cluster)).expect("it passes the checks");
-            b.iter_batched(|| (), |()| made(), BatchSize::PerIteration);
+            let run_compile = || compile(black_box(&cluster)).expect("it passes the checks");
+            b.iter_batched(|| (), |()| run_compile(), BatchSize::PerIteration);
         });
     }
     group.finish();

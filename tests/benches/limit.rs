@@ -23,16 +23,16 @@ use serde_json::Value;
 use agents::agents;
 
 /// How much longer than the plain program the compiler may take.
-const BOUND: f64 = 2.0;
+const MAX_SLOWDOWN: f64 = 2.0;
 /// How much longer a host may take among 10,000 than among 1,000.
-const GROWTH_BOUND: f64 = 1.2;
+const MAX_GROWTH: f64 = 1.2;
 const RUNS: usize = 7;
 const GROWTH_ROUNDS: usize = 15;
 /// Makes this program compile so many hosts once, and print the seconds and its peak memory.
-const ONCE: &str = "--once=";
+const SINGLE_RUN_FLAG: &str = "--once=";
 
 fn main() {
-    let once = env::args().find_map(|word| word.strip_prefix(ONCE)?.parse().ok());
+    let once = env::args().find_map(|word| word.strip_prefix(SINGLE_RUN_FLAG)?.parse().ok());
     if let Some(hosts) = once {
         // Templates are parsed on first use, which would count against the smaller site.
         compiled(&agents(10));
@@ -44,13 +44,13 @@ fn main() {
     for hosts in [10, 100, 1_000, 10_000] {
         compare_to_baseline(hosts);
     }
-    growth();
+    check_growth();
 }
 
 fn compare_to_baseline(hosts: u32) {
     let cluster = agents(hosts as usize);
-    let files = known(&compiled(&cluster));
-    let (plain, compiler) = medians(|| printed(&files), || compiled(&cluster));
+    let files = baseline_files(&compiled(&cluster));
+    let (plain, compiler) = medians(|| run_baseline(&files), || compiled(&cluster));
     println!(
         "{hosts} hosts; peak memory of both programs: {}",
         peak_memory().as_deref().unwrap_or("unknown")
@@ -62,7 +62,7 @@ fn compare_to_baseline(hosts: u32) {
         }
         let ratio = compiler.div_duration_f64(plain);
         println!("  {name}: {compiler:.1?}; a plain program {plain:.1?}");
-        println!("    {ratio:.2} times as long (bound for 1,000 hosts: {BOUND})");
+        println!("    {ratio:.2} times as long (bound for 1,000 hosts: {MAX_SLOWDOWN})");
     }
 }
 
@@ -70,11 +70,11 @@ fn compare_to_baseline(hosts: u32) {
 ///
 /// The sizes take turns, because a shared machine changes its speed by more than the bound. Each run is a new process, as `gen` is:
 /// otherwise it depends on the allocator which size has to get its memory from the kernel again.
-fn growth() {
+fn check_growth() {
     let mut memory = String::new();
     let mut microseconds_per_host = |hosts: u32| {
         let mut child = Command::new(env::current_exe().expect("this program exists"));
-        let output = child.arg(format!("{ONCE}{hosts}")).output();
+        let output = child.arg(format!("{SINGLE_RUN_FLAG}{hosts}")).output();
         let printed = String::from_utf8(output.expect("it starts").stdout).expect("it is text");
         let (seconds, peak) = printed.trim().split_once(' ').expect("it has finished");
         peak.clone_into(&mut memory);
@@ -101,7 +101,7 @@ fn growth() {
         small[middle], large[middle]
     );
     println!(
-        "  {:.2} times as long, {:.2} to {:.2} in {GROWTH_ROUNDS} rounds (bound: {GROWTH_BOUND})",
+        "  {:.2} times as long, {:.2} to {:.2} in {GROWTH_ROUNDS} rounds (bound: {MAX_GROWTH})",
         ratios[middle], ratios[0], ratios[last]
     );
 }
@@ -153,17 +153,17 @@ fn compiled(cluster: &Cluster) -> FileTree {
 }
 
 /// What the plain program knows of a file.
-enum Known {
+enum BaselineFile {
     /// Its first line, and the tree below.
     Yaml(String, Node),
     Lines(Vec<String>),
 }
 
 /// The plain program: it allocates every string and every tree, prints them, and keeps the texts by path.
-fn printed(files: &[(String, Known)]) -> BTreeMap<String, String> {
-    let text = |file: &Known| match file {
-        Known::Yaml(header, tree) => document(header, &tree.clone()),
-        Known::Lines(lines) => {
+fn run_baseline(files: &[(String, BaselineFile)]) -> BTreeMap<String, String> {
+    let text = |file: &BaselineFile| match file {
+        BaselineFile::Yaml(header, tree) => document(header, &tree.clone()),
+        BaselineFile::Lines(lines) => {
             let mut text = String::new();
             for line in lines {
                 text.push_str(line);
@@ -179,20 +179,20 @@ fn printed(files: &[(String, Known)]) -> BTreeMap<String, String> {
 }
 
 /// Takes the files of the compiler apart, and makes sure that the plain program prints the same bytes.
-fn known(tree: &FileTree) -> Vec<(String, Known)> {
+fn baseline_files(tree: &FileTree) -> Vec<(String, BaselineFile)> {
     let header = header(&"agents".parse().expect("a name"));
     let files = tree.iter().map(|(path, file)| {
         let known = match path.as_str().ends_with(".yml") {
             true => {
                 let tree = yaml::value(&file.text).expect("the compiler prints valid YAML");
-                Known::Yaml(header.clone(), node(tree))
+                BaselineFile::Yaml(header.clone(), node(tree))
             }
-            false => Known::Lines(file.text.lines().map(str::to_owned).collect()),
+            false => BaselineFile::Lines(file.text.lines().map(str::to_owned).collect()),
         };
         (path.to_string(), known)
     });
-    let files: Vec<(String, Known)> = files.collect();
-    let printed = printed(&files);
+    let files: Vec<(String, BaselineFile)> = files.collect();
+    let printed = run_baseline(&files);
     let same = printed.iter().map(|(path, text)| (path.as_str(), text));
     assert!(same.eq(tree.iter().map(|(path, file)| (path.as_str(), &file.text))));
     files

@@ -10,7 +10,7 @@ use super::describe::describe;
 use super::layout::{Claim, Layout};
 
 /// The ends of the paths from which programs read their addresses and timers.
-const READ: &[&str] = &[
+const CONFIG_PATH_SUFFIXES: &[&str] = &[
     ".conf",
     ".cfg",
     "hold.lua",
@@ -42,7 +42,7 @@ pub(super) fn case(layout: &Layout) -> Value {
     let (errors, compiled) = match compile(&cluster) {
         Ok(compiled) => (Vec::new(), Some(compiled)),
         Err(report) => {
-            let weaker = weaker(&claims, &report);
+            let weaker = weaken_claims(&claims, &report);
             (
                 errors(&report),
                 weaker.and_then(|claims| compile(&describe(layout, &claims)).ok()),
@@ -69,7 +69,7 @@ fn errors(report: &Report) -> Vec<(&'static str, String)> {
 
 /// To judge a refusal, the reader needs the files that there would be. Timers follow from a claimed time, so a time that is too short
 /// becomes the one that the findings advise. `None` if an error is not about a claim.
-fn weaker(claims: &[Claim], report: &Report) -> Option<Vec<Claim>> {
+fn weaken_claims(claims: &[Claim], report: &Report) -> Option<Vec<Claim>> {
     let codes = Vec::from_iter(errors(report).into_iter().map(|(code, _)| code));
     if codes.iter().any(|code| *code != "L0240") {
         let is_of_claim = |code: &&str| ["L0204", "L0240", "L0418"].contains(code);
@@ -90,7 +90,8 @@ fn weaker(claims: &[Claim], report: &Report) -> Option<Vec<Claim>> {
 fn files(compiled: &Compiled) -> BTreeMap<&str, &str> {
     let files = compiled.tree.iter().filter_map(|(path, file)| {
         let path = path.as_str().strip_prefix("t/hosts/")?;
-        READ.iter()
+        CONFIG_PATH_SUFFIXES
+            .iter()
             .any(|end| path.ends_with(end))
             .then_some((path, file.text.as_str()))
     });

@@ -12,8 +12,8 @@ use crate::rules::site::images;
 const DATA: NetworkRef = NetworkRef::new("data");
 
 /// The components that listen on the network `app`, if the site has one.
-const ON_APP: &[&str] = &["web", "api", "aproxy", "caddy", "nginx", "vip"];
-const ON_DATA: &[&str] = &[
+const APP_NETWORK_COMPONENTS: &[&str] = &["web", "api", "aproxy", "caddy", "nginx", "vip"];
+const DATA_NETWORK_COMPONENTS: &[&str] = &[
     "pg",
     "etcd",
     "proxy",
@@ -48,14 +48,14 @@ pub(super) fn describe(layout: &Layout, claims: &[Claim]) -> Cluster {
         cluster = cluster.operators("10.9.0.0/24");
     }
     let second = ["jobs-proxy", "worker-proxy"].into_iter().find_map(|name| {
-        let proxy = HaProxy::new(name).on(layout.on(name)?);
+        let proxy = HaProxy::new(name).on(layout.hosts_of(name)?);
         Some(proxy.write_port(5010).read_port(5011).stats_port(8408))
     });
     let mut parts = Parts {
         layout,
         cluster,
         app,
-        second,
+        second_proxy: second,
         variables: Vec::new(),
     };
     parts.postgres();
@@ -67,13 +67,13 @@ pub(super) fn describe(layout: &Layout, claims: &[Claim]) -> Cluster {
     let web = parts.web();
     parts.edge(&web);
     parts.monitoring();
-    if let Some(second) = parts.second {
+    if let Some(second) = parts.second_proxy {
         parts.cluster.add(second);
     }
-    claims.iter().fold(parts.cluster, claiming)
+    claims.iter().fold(parts.cluster, with_claim)
 }
 
-fn claiming(cluster: Cluster, claim: &Claim) -> Cluster {
+fn with_claim(cluster: Cluster, claim: &Claim) -> Cluster {
     let mut loss = match claim.loss {
         "1h" => Loss::of(1).hosts(),
         "2h" => Loss::of(2).hosts(),
@@ -101,14 +101,14 @@ fn inventory(layout: &Layout) -> Inventory {
     });
     let hosts = layout.zones().chars().enumerate().map(|(number, zone)| {
         let runs = |components: &[&str]| {
-            let mut placed = components.iter().filter_map(|name| layout.on(name));
+            let mut placed = components.iter().filter_map(|name| layout.hosts_of(name));
             placed.any(|hosts| hosts.contains(&host(number)))
         };
         let needs = [
-            runs(ON_DATA) || !runs(ON_APP) || layout.has("consul"),
-            runs(ON_APP),
+            runs(DATA_NETWORK_COMPONENTS) || !runs(APP_NETWORK_COMPONENTS) || layout.has("consul"),
+            runs(APP_NETWORK_COMPONENTS),
         ];
-        let mut own = Host::new(
+        let mut host_entry = Host::new(
             host(number).host_name(),
             16,
             size!("64GiB"),
@@ -119,10 +119,10 @@ fn inventory(layout: &Layout) -> Inventory {
         for (net, name) in names.iter().enumerate() {
             if needs[net] || layout.get("nets") != Some("sparse") {
                 let address = format!("10.0.{net}.{}", 10 + number);
-                own = own.at(name.parse().unwrap(), address.parse().unwrap());
+                host_entry = host_entry.at(name.parse().unwrap(), address.parse().unwrap());
             }
         }
-        own
+        host_entry
     });
     let release = if layout.has("patroni3") {
         "3.3.8"
@@ -144,7 +144,7 @@ struct Parts<'l> {
     cluster: Cluster,
     app: NetworkRef,
     /// A second HAProxy, for all stores that have a first one.
-    second: Option<HaProxy>,
+    second_proxy: Option<HaProxy>,
     /// Those of `web`. The reader knows by their names which are optional.
     variables: Vec<(&'static str, Value)>,
 }
@@ -164,7 +164,7 @@ macro_rules! elected {
 impl Parts<'_> {
     fn postgres(&mut self) {
         let layout = self.layout;
-        let Some((members, voters)) = layout.on("pg").zip(layout.on("etcd")) else {
+        let Some((members, voters)) = layout.hosts_of("pg").zip(layout.hosts_of("etcd")) else {
             return;
         };
         let mut etcd = Etcd::new("etcd").on(voters);
@@ -185,7 +185,7 @@ impl Parts<'_> {
                 .memory_share("50% above 4GiB");
             let patroni = self.cluster.add(elected!(patroni, layout, &etcd));
             self.in_front_of(&patroni);
-            if let Some(host) = layout.on("backups") {
+            if let Some(host) = layout.hosts_of("backups") {
                 let backups = Backups::new("backups").on(host).of(&patroni);
                 self.cluster.add(backups.passphrase_stored("the safe"));
             }
@@ -193,15 +193,18 @@ impl Parts<'_> {
     }
 
     fn in_front_of(&mut self, pg: &impl Postgres) {
-        let is_shared = self.second.is_some();
+        let is_shared = self.second_proxy.is_some();
         let routing = |proxy: HaProxy| match is_shared {
             true => proxy.postgres(pg).write_connections(12).read_connections(8),
             false => proxy.postgres(pg),
         };
-        let hosts = self.layout.on("proxy").expect("PostgreSQL has a proxy");
+        let hosts = self
+            .layout
+            .hosts_of("proxy")
+            .expect("PostgreSQL has a proxy");
         self.cluster.add(routing(HaProxy::new("proxy").on(hosts)));
-        self.second = self.second.take().map(routing);
-        let (write, read) = match self.layout.on("pool") {
+        self.second_proxy = self.second_proxy.take().map(routing);
+        let (write, read) = match self.layout.hosts_of("pool") {
             Some(hosts) => {
                 let pool = self
                     .cluster
@@ -217,7 +220,7 @@ impl Parts<'_> {
     }
 
     fn redis(&mut self) {
-        let Some(hosts) = self.layout.on("redis") else {
+        let Some(hosts) = self.layout.hosts_of("redis") else {
             return;
         };
         let mut redis = Redis::new("redis").on(hosts);
@@ -226,7 +229,7 @@ impl Parts<'_> {
         }
         let redis = self.cluster.add(redis);
         self.variables.push(("REDIS_CA", redis.ca_file()));
-        let Some(hosts) = self.layout.on("rproxy") else {
+        let Some(hosts) = self.layout.hosts_of("rproxy") else {
             return self
                 .variables
                 .push(("OPTIONAL_REDIS_URL", redis.url().optional()));
@@ -237,13 +240,16 @@ impl Parts<'_> {
                 .redis(&redis, 6390)
                 .stats_port(8405),
         );
-        self.second = self.second.take().map(|proxy| proxy.redis(&redis, 6391));
+        self.second_proxy = self
+            .second_proxy
+            .take()
+            .map(|proxy| proxy.redis(&redis, 6391));
         self.variables.push(("REDIS_URL", redis.url()));
     }
 
     fn redis_cluster(&mut self) {
         let layout = self.layout;
-        let Some(hosts) = layout.on("rc") else {
+        let Some(hosts) = layout.hosts_of("rc") else {
             return;
         };
         let mut redis = RedisCluster::new("rc")
@@ -263,7 +269,7 @@ impl Parts<'_> {
     }
 
     fn nats(&mut self) {
-        let Some(hosts) = self.layout.on("nats") else {
+        let Some(hosts) = self.layout.hosts_of("nats") else {
             return;
         };
         let mut nats = Nats::new("nats").on(hosts);
@@ -271,21 +277,24 @@ impl Parts<'_> {
             nats = nats.stream(Stream::new("EVENTS").replicas(replicas));
         }
         let nats = self.cluster.add(nats);
-        if let Some(hosts) = self.layout.on("nproxy") {
+        if let Some(hosts) = self.layout.hosts_of("nproxy") {
             self.cluster.add(
                 HaProxy::new("nproxy")
                     .on(hosts)
                     .nats(&nats, 4223)
                     .stats_port(8406),
             );
-            self.second = self.second.take().map(|proxy| proxy.nats(&nats, 4224));
+            self.second_proxy = self
+                .second_proxy
+                .take()
+                .map(|proxy| proxy.nats(&nats, 4224));
         }
         self.variables
             .extend([("NATS_URL", nats.url()), ("NATS_CA", nats.ca_file())]);
     }
 
     fn consul(&mut self) {
-        let Some(servers) = self.layout.on("consul") else {
+        let Some(servers) = self.layout.hosts_of("consul") else {
             return;
         };
         let hosts = (0..self.layout.zones().len()).map(host);
@@ -304,7 +313,7 @@ impl Parts<'_> {
             return;
         };
         let api = self.cluster.add(api);
-        let url = self.layout.on("aproxy").map_or(api.url(), |hosts| {
+        let url = self.layout.hosts_of("aproxy").map_or(api.url(), |hosts| {
             let proxy = HaProxy::new("aproxy").network(self.app).on(hosts);
             let proxy = proxy.balances(&api, "http", 8101).stats_port(8407);
             self.cluster.add(proxy).url("http", "http")
@@ -326,7 +335,7 @@ impl Parts<'_> {
     fn service(&self, name: &'static str, port: u16) -> Option<Service> {
         let service = Service::new(name, ImageRef::new("app"))
             .network(self.app)
-            .on(self.layout.on(name)?)
+            .on(self.layout.hosts_of(name)?)
             .user(1000)
             .port("http", port)
             .env("PORT", Own::port("http"));
@@ -342,7 +351,7 @@ impl Parts<'_> {
             true => Route::new("/", to).sticky(),
             false => Route::new("/", to),
         };
-        let caddy = layout.on("caddy").map(|hosts| {
+        let caddy = layout.hosts_of("caddy").map(|hosts| {
             let is_public = hosts.len() == 1 && !layout.has("nginx");
             let caddy = Caddy::new("caddy")
                 .network(app)
@@ -354,7 +363,7 @@ impl Parts<'_> {
                 caddy
             })
         });
-        let Some(hosts) = layout.on("nginx") else {
+        let Some(hosts) = layout.hosts_of("nginx") else {
             return;
         };
         let behind = caddy.map_or(route(web.http()), |caddy| Route::new("/", caddy.http()));
@@ -365,7 +374,7 @@ impl Parts<'_> {
                 .certificate(Certificate::new("shop").covers("shop.example.com"))
                 .serves(VirtualHost::new("shop.example.com").with(behind)),
         );
-        if let Some(hosts) = layout.on("vip") {
+        if let Some(hosts) = layout.hosts_of("vip") {
             let address = if app == DATA {
                 ip!("10.0.0.100")
             } else {
@@ -377,7 +386,7 @@ impl Parts<'_> {
     }
 
     fn monitoring(&mut self) {
-        if let Some(hosts) = self.layout.on("prometheus") {
+        if let Some(hosts) = self.layout.hosts_of("prometheus") {
             let alerts = self
                 .cluster
                 .add(Alertmanager::new("alerts").on(hosts.clone()));

@@ -23,43 +23,43 @@ const CLIENTS: &[&str] = &[
 ];
 
 pub(super) fn layout(seed: u64) -> String {
-    let mut draw = Draw::site(Rng::with_seed(seed));
-    let web = draw.service();
+    let mut generator = LayoutGenerator::site(Rng::with_seed(seed));
+    let web = generator.service();
     let mut proxies = Vec::new();
-    if draw.percent(55) {
-        proxies.push(draw.postgres(&web));
+    if generator.percent(55) {
+        proxies.push(generator.postgres(&web));
     }
-    if draw.percent(30) {
-        proxies.extend(draw.redis(&web));
+    if generator.percent(30) {
+        proxies.extend(generator.redis(&web));
     }
-    if draw.percent(20) {
-        draw.redis_cluster();
+    if generator.percent(20) {
+        generator.redis_cluster();
     }
-    if draw.percent(30) {
-        proxies.extend(draw.nats(&web));
+    if generator.percent(30) {
+        proxies.extend(generator.nats(&web));
     }
-    draw.proxies(proxies);
-    if draw.percent(20) {
-        let servers = draw.voters();
-        draw.set_hosts("consul", &servers);
+    generator.proxies(proxies);
+    if generator.percent(20) {
+        let servers = generator.voters();
+        generator.set_hosts("consul", &servers);
     }
-    if draw.percent(35) {
-        draw.api(&web);
+    if generator.percent(35) {
+        generator.api(&web);
     }
-    if draw.percent(55) {
-        draw.edge(&web);
+    if generator.percent(55) {
+        generator.edge(&web);
     }
-    if draw.percent(20) {
-        let hosts = draw.instances();
-        draw.set_hosts("prometheus", &hosts);
+    if generator.percent(20) {
+        let hosts = generator.instances();
+        generator.set_hosts("prometheus", &hosts);
     }
-    if draw.percent(30) {
-        draw.second_claim();
+    if generator.percent(30) {
+        generator.second_claim();
     }
-    draw.line()
+    generator.line()
 }
 
-struct Draw {
+struct LayoutGenerator {
     rng: Rng,
     zones: Vec<u8>,
     /// Whether the claim is for two hosts, which takes more members of everything.
@@ -75,7 +75,7 @@ struct Proxy {
     servers: Hosts,
 }
 
-impl Draw {
+impl LayoutGenerator {
     fn site(mut rng: Rng) -> Self {
         let loss = ["1h", "1h", "2h", "1z", "1z", "a"][rng.usize(..6)];
         let is_large = loss == "2h";
@@ -91,23 +91,23 @@ impl Draw {
         });
         let zones: Vec<u8> = zones.collect();
         let words = vec![format!("zones={}", String::from_utf8_lossy(&zones))];
-        let mut draw = Self {
+        let mut generator = Self {
             rng,
             zones,
             is_large,
             words,
             except: Vec::new(),
         };
-        draw.claim("claim", loss);
-        draw.flag(30, "tls");
-        draw.maybe(35, "nets", &["both", "sparse"]);
-        draw.flag(15, "operators");
-        draw
+        generator.claim("claim", loss);
+        generator.flag(30, "tls");
+        generator.maybe(35, "nets", &["both", "sparse"]);
+        generator.flag(15, "operators");
+        generator
     }
 
     fn claim(&mut self, key: &str, loss: &str) {
         let time = match self.percent(60) {
-            true => self.one(&[
+            true => self.pick(&[
                 ":10s", ":20s", ":30s", ":30s", ":30s", ":39s", ":45s", ":45s", ":60s",
             ]),
             false => "",
@@ -119,13 +119,14 @@ impl Draw {
     fn second_claim(&mut self) {
         let losses = ["1h", "1h", "1z", "a", "b"];
         let has_zones = self.zones.contains(&b'b');
-        let loss = self.one(&losses[..if has_zones { 5 } else { 2 }]);
+        let loss = self.pick(&losses[..if has_zones { 5 } else { 2 }]);
         self.claim("also", loss);
-        let stores = self.present(&["pg", "redis", "rc", "nats", "consul", "api", "web"]);
+        let stores =
+            self.present_components(&["pg", "redis", "rc", "nats", "consul", "api", "web"]);
         if self.percent(70) {
-            let mut spared = vec![self.one(&stores)];
+            let mut spared = vec![self.pick(&stores)];
             if self.percent(50) {
-                spared.extend(self.present(CLIENTS));
+                spared.extend(self.present_components(CLIENTS));
             }
             self.set("spares", spared.join(","));
         }
@@ -153,7 +154,7 @@ impl Draw {
         self.set_hosts("pg", &members);
         self.set_hosts("etcd", &etcd);
         if self.percent(20) {
-            let (workers, standbys) = (self.one(&[1, 2, 3]), self.one(&[1, 1, 2]));
+            let (workers, standbys) = (self.pick(&[1, 2, 3]), self.pick(&[1, 1, 2]));
             self.set("citus", workers);
             self.set("standbys", standbys);
         } else {
@@ -228,7 +229,7 @@ impl Draw {
         let mut taken_over = Hosts::new();
         if let Some(first) = proxies.first().filter(|_| self.percent(25)) {
             // Its name sorts before or after those of the others.
-            let name = self.one(&["jobs-proxy", "worker-proxy"]);
+            let name = self.pick(&["jobs-proxy", "worker-proxy"]);
             let hosts = match self.percent(50) {
                 true => self.instances(),
                 false => {
@@ -302,7 +303,7 @@ impl Draw {
                     .count()
             });
         }
-        hosts.truncate(self.one(sizes));
+        hosts.truncate(self.pick(sizes));
         hosts
     }
 
@@ -336,7 +337,7 @@ impl Draw {
         self.rng.u8(..100) < chance
     }
 
-    fn one<T: Copy>(&mut self, of: &[T]) -> T {
+    fn pick<T: Copy>(&mut self, of: &[T]) -> T {
         of[self.rng.usize(..of.len())]
     }
 
@@ -348,7 +349,7 @@ impl Draw {
 
     fn maybe(&mut self, chance: u8, key: &str, values: &[impl Display + Copy]) {
         if self.percent(chance) {
-            let value = self.one(values);
+            let value = self.pick(values);
             self.set(key, value);
         }
     }
@@ -362,7 +363,7 @@ impl Draw {
         self.set(component, numbers.join(","));
     }
 
-    fn present(&self, components: &[&'static str]) -> Vec<&'static str> {
+    fn present_components(&self, components: &[&'static str]) -> Vec<&'static str> {
         let has = |name: &&str| {
             self.words
                 .iter()

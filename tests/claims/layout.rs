@@ -57,7 +57,7 @@ impl Layout {
     }
 
     /// The hosts of a component, if the layout has it.
-    pub(super) fn on(&self, component: &str) -> Option<Vec<HostRef>> {
+    pub(super) fn hosts_of(&self, component: &str) -> Option<Vec<HostRef>> {
         let hosts = self.get(component)?.split(',');
         Some(
             hosts

@@ -26,7 +26,7 @@ fn empty() -> Cluster {
     with_images(images())
 }
 
-fn within(time: &str) -> Cluster {
+fn with_failover_claim(time: &str) -> Cluster {
     empty().survives_within(Loss::of(1).hosts(), time)
 }
 
@@ -65,7 +65,7 @@ fn assert_valid(cluster: &Cluster) {
 }
 
 #[track_caller]
-fn finds(cluster: &Cluster, start: &str) {
+fn assert_one_finding(cluster: &Cluster, start: &str) {
     let all = findings(cluster);
     assert!(
         matches!(&all[..], [only] if only.starts_with(start)),
@@ -107,11 +107,17 @@ fn a_proxy_on_the_database_hosts_misses_the_time() {
         cluster
     };
     let advice = "L0418: `web` needs an instance of `haproxy` on app-1 and app-2: add app-1 and app-2 at the end of the `.on(…)` of `haproxy`";
-    finds(&with(within("30s"), &DATABASE), &format!("Error {advice}"));
-    assert_valid(&with(within("30s"), &[PG_1, PG_2, PG_3, APP_1, APP_2]));
+    assert_one_finding(
+        &with(with_failover_claim("30s"), &DATABASE),
+        &format!("Error {advice}"),
+    );
+    assert_valid(&with(
+        with_failover_claim("30s"),
+        &[PG_1, PG_2, PG_3, APP_1, APP_2],
+    ));
 
     let mut untimed = with(empty().survives(Loss::of(1).hosts()), &DATABASE);
-    finds(&untimed, &format!("Warning {advice}"));
+    assert_one_finding(&untimed, &format!("Warning {advice}"));
     untimed.accept("L0418", "libpq reads the list");
     assert_valid(&untimed);
 
@@ -137,7 +143,7 @@ fn a_worker_host_without_a_proxy_is_named() {
             .env("DATABASE_URL", pg.primary().dsn("app"))
             .pool(pg.primary(), 20),
     );
-    finds(
+    assert_one_finding(
         &cluster,
         "Warning L0418: `worker` needs an instance of `haproxy` on redis-1 and redis-2",
     );
@@ -157,11 +163,14 @@ fn a_service_on_other_hosts_needs_a_load_balancer() {
         cluster
     };
     let advice = "L0418: `web` needs an instance of `api` on app-3: add app-3 at the end of the `.on(…)` of `api`; or add `.balances(&api, \"http\", 8001)`";
-    finds(&with(empty(), false), &format!("Warning {advice}"));
-    finds(&with(within("30s"), false), &format!("Error {advice}"));
-    assert_valid(&with(within("14s"), true));
-    finds(
-        &with(within("10s"), true),
+    assert_one_finding(&with(empty(), false), &format!("Warning {advice}"));
+    assert_one_finding(
+        &with(with_failover_claim("30s"), false),
+        &format!("Error {advice}"),
+    );
+    assert_valid(&with(with_failover_claim("14s"), true));
+    assert_one_finding(
+        &with(with_failover_claim("10s"), true),
         "Error L0240: `haproxy` cannot fail over within 10s: claim `\"14s\"`",
     );
 }
@@ -169,7 +178,7 @@ fn a_service_on_other_hosts_needs_a_load_balancer() {
 #[test]
 fn a_client_uses_the_proxy_on_its_own_host_whatever_its_name() {
     for other in ["jobs-proxy", "worker-proxy"] {
-        let mut cluster = within("30s");
+        let mut cluster = with_failover_claim("30s");
         let events = cluster.add(Nats::new("events").on(BROKERS));
         cluster.add(HaProxy::new(other).on([MON_1, MON_2]).nats(&events, 4223));
         cluster.add(HaProxy::new("proxy").on([APP_1, APP_2]).nats(&events, 4223));
@@ -185,7 +194,7 @@ fn a_client_uses_the_proxy_on_its_own_host_whatever_its_name() {
 
 #[test]
 fn the_hosts_of_one_client_may_have_different_proxies() {
-    let mut cluster = within("30s").encryption(Encryption::Required);
+    let mut cluster = with_failover_claim("30s").encryption(Encryption::Required);
     let cache = cluster.add(Redis::new("cache").on(BROKERS));
     cluster.add(HaProxy::new("one").on([APP_1, MON_1]).redis(&cache, 6380));
     cluster.add(HaProxy::new("two").on([APP_2, MON_2]).redis(&cache, 6381));
@@ -219,7 +228,7 @@ fn the_hosts_of_one_client_may_have_different_proxies() {
 #[test]
 fn a_client_of_consul_gets_the_agent_on_its_own_host() {
     let with = |hosts: &[HostRef]| {
-        let mut cluster = within("30s");
+        let mut cluster = with_failover_claim("30s");
         let consul = cluster.add(Consul::new("consul").on(BROKERS).agents(APP));
         cluster.encryption_of(&consul, Encryption::Off);
         cluster.accept("L0709", "the test compares plaintext addresses");
@@ -239,7 +248,7 @@ fn a_client_of_consul_gets_the_agent_on_its_own_host() {
         let mut flows = compiled.plans["hosts"].flows.iter();
         assert!(flows.any(|flow| flow.from == name!("web") && flow.to == name!("consul")));
     }
-    finds(
+    assert_one_finding(
         &with(&[APP_1, MON_1]),
         "Error L0418: `web` needs an instance of `consul` on mon-1: add those hosts to the `.agents([…])` of `consul`",
     );
@@ -253,7 +262,7 @@ fn promotion_follows_the_mode_of_replication() {
         cluster
     };
     let two_and_one = || Patroni::new("pg").on([PG_1, REDIS_1, PG_2]);
-    finds(
+    assert_one_finding(
         &with(empty(), two_and_one()),
         "Error L0204: losing zone a stops `pg`: spread enough members to know the last commit: move `pg-2` to a host in zone c",
     );
@@ -269,7 +278,7 @@ fn promotion_follows_the_mode_of_replication() {
         name!("patroni"),
         image!("ghcr.io/lurus/patroni:3.3.8-pg16"),
     ));
-    finds(
+    assert_one_finding(
         &with(with_images(pins.clone()), two_and_two()),
         "Error L0204: losing zone a stops `pg`: keep 3 of the 4 members, each in a zone of its own",
     );
@@ -281,7 +290,7 @@ fn a_rolling_restart_needs_no_promotion() {
     let mut cluster = empty();
     postgres(&mut cluster, Patroni::new("pg").on(DATABASE), &APP);
     let compiled = lurus_spec::compile_plans(&cluster).unwrap();
-    let conditions = &compiled.plans["hosts"].conditions;
+    let conditions = &compiled.plans["hosts"].survival_conditions;
     let of_pg = conditions.iter().filter(|it| it.component == name!("pg"));
     // The primary and one standby, however many members a failover would need.
     assert_eq!(Vec::from_iter(of_pg.map(|it| it.minimum)), [2]);
@@ -342,7 +351,7 @@ fn a_short_claim_leaves_out_what_waits_for_a_slower_store() {
             .extend(except.iter().map(|name| name.parse().unwrap()));
         cluster.survives_within(loss, "10s")
     };
-    finds(
+    assert_one_finding(
         &with(&["pg"]),
         "Error L0240: `pg` cannot fail over within 10s",
     );
@@ -381,11 +390,11 @@ fn on_k3s_each_outside_server_is_reachable_or_named() {
     ];
     for sender in senders {
         let expected = "Warning L0933: on `k3s`, `web` cannot call mail.example.net:587: write `.reaches(\"mail.example.net\", 587)`";
-        finds(&with(sender.clone()), expected);
+        assert_one_finding(&with(sender.clone()), expected);
         assert_valid(&with(sender.reaches("mail.example.net", 587)));
     }
     let by_address = || web().env("SEARCH", "http://203.0.113.7:9200");
-    finds(
+    assert_one_finding(
         &with(by_address().reaches("198.51.100.0/24", 9200)),
         "Warning L0933",
     );

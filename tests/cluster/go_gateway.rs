@@ -7,14 +7,14 @@ use lurus::authoring::Settings as _;
 use lurus::prelude::*;
 use lurus_spec::model::{ImagePin, Omitted};
 
-const LEFT_OUT: &str =
+const EXCLUDED_COMPONENTS: &str =
     "alertmanager clickhouse consul federation grafana log node-exporter prometheus sync";
 
 fn main() -> ExitCode {
-    lurus::run(|| vec![cut(lurus_example::clusters().remove(0))])
+    lurus::run(|| vec![trim_cluster(lurus_example::clusters().remove(0))])
 }
 
-fn cut(cluster: Cluster) -> Cluster {
+fn trim_cluster(cluster: Cluster) -> Cluster {
     // The gateway's Redis client has no TLS.
     let mut cluster = cluster.without_target("local").encryption(Encryption::Off);
     cluster.targets.clear();
@@ -22,7 +22,7 @@ fn cut(cluster: Cluster) -> Cluster {
         .omitted
         .retain(|(_, on)| on.value.as_str() == "hosts");
     cluster.omit(TargetFeature::Stacks, "hosts");
-    for name in LEFT_OUT.split(' ') {
+    for name in EXCLUDED_COMPONENTS.split(' ') {
         cluster.omit(Omitted::Component(name.parse().unwrap()), "hosts");
     }
 

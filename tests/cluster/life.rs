@@ -7,72 +7,82 @@ use lurus_spec::model::{Host, ImagePin, Network};
 use lurus_spec::prelude::*;
 
 /// The variable that makes this program `cargo xtask`. It has the index of the stage that is described.
-pub(crate) const STAGE: &str = "LURUS_E2E_STAGE";
+pub(crate) const STAGE_VARIABLE: &str = "LURUS_E2E_STAGE";
 
 const CLUSTER: &str = "e2e-life";
 
 /// The major versions are last, because all later stages would need their images.
-const STAGES: [Shape; 6] = [FIRST, REPORTS, MORE, EMPTIED, FEWER, NEXT];
+const STAGES: [StageConfig; 6] = [
+    INITIAL_STAGE,
+    REPORTS_STAGE,
+    SCALED_UP_STAGE,
+    DRAINED_STAGE,
+    SCALED_DOWN_STAGE,
+    NEXT,
+];
 
 /// The cluster, as it is described in the current stage.
 pub(crate) fn clusters() -> Vec<Cluster> {
-    let index = std::env::var(STAGE).unwrap_or_default();
+    let index = std::env::var(STAGE_VARIABLE).unwrap_or_default();
     let index: usize = index.parse().expect("the test sets the stage");
     vec![cluster(&STAGES[index])]
 }
 
 /// What differs between the stages.
-struct Shape {
+struct StageConfig {
     /// Whether there are reports, with a database and users of their own.
     has_reports: bool,
     /// Whether there is a guest, who reads the orders.
     has_guest: bool,
     /// How much the stream may hold.
-    capacity: &'static str,
+    stream_capacity: &'static str,
     /// Members of etcd.
-    etcd: usize,
+    etcd_members: usize,
     /// Members of PostgreSQL.
-    postgres: usize,
+    postgres_members: usize,
     /// Shards of Redis beyond the first three.
-    further: usize,
+    extra_shards: usize,
     /// Shards of Redis that give their keys away.
-    emptied: u32,
+    drained_shards: u32,
     /// The end of the names of the images that take the place of others.
-    images: &'static str,
+    image_suffix: &'static str,
 }
 
-const FIRST: Shape = Shape {
+const INITIAL_STAGE: StageConfig = StageConfig {
     has_reports: false,
     has_guest: false,
-    capacity: "64MiB",
-    etcd: 3,
-    postgres: 2,
-    further: 0,
-    emptied: 0,
-    images: "",
+    stream_capacity: "64MiB",
+    etcd_members: 3,
+    postgres_members: 2,
+    extra_shards: 0,
+    drained_shards: 0,
+    image_suffix: "",
 };
-const REPORTS: Shape = Shape {
+const REPORTS_STAGE: StageConfig = StageConfig {
     has_reports: true,
     has_guest: true,
-    capacity: "128MiB",
-    ..FIRST
+    stream_capacity: "128MiB",
+    ..INITIAL_STAGE
 };
-const MORE: Shape = Shape {
+const SCALED_UP_STAGE: StageConfig = StageConfig {
     has_guest: false,
-    etcd: 5,
-    postgres: 3,
-    further: 3,
-    ..REPORTS
+    etcd_members: 5,
+    postgres_members: 3,
+    extra_shards: 3,
+    ..REPORTS_STAGE
 };
-const EMPTIED: Shape = Shape { emptied: 3, ..MORE };
-const FEWER: Shape = Shape {
-    further: 0,
-    emptied: 0,
-    ..EMPTIED
+const DRAINED_STAGE: StageConfig = StageConfig {
+    drained_shards: 3,
+    ..SCALED_UP_STAGE
 };
-const NEXT: Shape = Shape {
-    images: "-next",
-    ..FEWER
+const SCALED_DOWN_STAGE: StageConfig = StageConfig {
+    extra_shards: 0,
+    drained_shards: 0,
+    ..DRAINED_STAGE
+};
+const NEXT: StageConfig = StageConfig {
+    image_suffix: "-next",
+    ..SCALED_DOWN_STAGE
 };
 
 const NODES: [HostRef; 6] = [
@@ -86,20 +96,20 @@ const NODES: [HostRef; 6] = [
 const DATA: NetworkRef = NetworkRef::new("data");
 
 /// The first hosts.
-fn first(count: usize) -> impl Iterator<Item = HostRef> {
+fn first_hosts(count: usize) -> impl Iterator<Item = HostRef> {
     NODES.into_iter().take(count)
 }
 
-fn cluster(shape: &Shape) -> Cluster {
-    let mut cluster = Cluster::new(CLUSTER, inventory(shape.images))
+fn cluster(shape: &StageConfig) -> Cluster {
+    let mut cluster = Cluster::new(CLUSTER, inventory(shape.image_suffix))
         .network(DATA)
         .trusts(DATA)
         .encryption(Encryption::Off)
         .may_be_lost("only tests write to it");
     cluster.omit(TargetFeature::Hosts, "local");
-    let etcd = cluster.add(Etcd::new("etcd").on(first(shape.etcd)));
+    let etcd = cluster.add(Etcd::new("etcd").on(first_hosts(shape.etcd_members)));
     let mut postgres = Patroni::new("pg")
-        .on(first(shape.postgres))
+        .on(first_hosts(shape.postgres_members))
         .etcd(&etcd)
         // Whoever changes members one after the other waits for three loops after each.
         .loop_wait("2s")
@@ -130,20 +140,28 @@ fn cluster(shape: &Shape) -> Cluster {
         postgres = postgres.user(SqlUser::new("guest").reads("orders"));
     }
     let postgres = cluster.add(postgres);
-    cluster.add(HaProxy::new("haproxy").on(first(2)).postgres(&postgres));
-    let pool = cluster.add(PgBouncer::new("pgbouncer").on(first(1)).postgres(&postgres));
+    cluster.add(
+        HaProxy::new("haproxy")
+            .on(first_hosts(2))
+            .postgres(&postgres),
+    );
+    let pool = cluster.add(
+        PgBouncer::new("pgbouncer")
+            .on(first_hosts(1))
+            .postgres(&postgres),
+    );
     let mut redis = RedisCluster::new("redis")
-        .on(first(3))
+        .on(first_hosts(3))
         .max_memory("64MiB")
-        .further_shards(NODES.into_iter().skip(3).take(shape.further));
-    if shape.emptied > 0 {
-        redis = redis.emptied(shape.emptied);
+        .further_shards(NODES.into_iter().skip(3).take(shape.extra_shards));
+    if shape.drained_shards > 0 {
+        redis = redis.emptied(shape.drained_shards);
     }
     let redis = cluster.add(redis);
     let events = Stream::new("EVENTS")
         .subject("events.>")
-        .max_bytes(shape.capacity);
-    let nats = cluster.add(Nats::new("nats").on(first(3)).stream(events));
+        .max_bytes(shape.stream_capacity);
+    let nats = cluster.add(Nats::new("nats").on(first_hosts(3)).stream(events));
     cluster.add(
         application("shop", 18100)
             .env("PG_DSN", pool.primary().dsn("orders"))
@@ -166,7 +184,7 @@ fn cluster(shape: &Shape) -> Cluster {
 /// An application that is only ready while it reaches everything that its variables name.
 fn application(name: &'static str, port: u16) -> Service {
     Service::new(name, ImageRef::new("gateway"))
-        .on(first(1))
+        .on(first_hosts(1))
         .port("http", port)
         .env("PORT", Own::port("http"))
         .readiness(Check::http("/readyz"))

@@ -26,10 +26,10 @@ enum Trials {
 
 fn main() -> ExitCode {
     // Whoever changes a cluster types `cargo xtask`, which is this program too.
-    if std::env::var_os(life::STAGE).is_some() {
+    if std::env::var_os(life::STAGE_VARIABLE).is_some() {
         return lurus::run(life::clusters);
     }
-    if let Some(code) = recovery::as_xtask() {
+    if let Some(code) = recovery::run_as_xtask() {
         return code;
     }
     let passed = tested(Trials::parse()).unwrap_or_else(|why| {

@@ -42,7 +42,7 @@ use lurus_e2e::log_store::LogStore;
 use lurus_e2e::results::Results;
 use lurus_e2e::runbook::RunbookStep;
 use lurus_e2e::service::{self, FailureMode, Service};
-use lurus_e2e::shell::{LINE, LocalShell, filled};
+use lurus_e2e::shell::{COMMAND_TIMEOUT, LocalShell, substitute_words};
 use lurus_e2e::table::table;
 use lurus_e2e::tls::ClusterCa;
 use lurus_e2e::wait::{self, INTERVAL};
@@ -67,13 +67,13 @@ pub(crate) struct Options {
     keep: bool,
 }
 
-pub(crate) use self::command::as_xtask;
+pub(crate) use self::command::run_as_xtask;
 
 /// The program that keeps the backups, where each of their tasks finds it.
-const PROGRAM: &str = "/var/lib/postgresql/data/program/backups.py";
+const BACKUP_PROGRAM: &str = "/var/lib/postgresql/data/program/backups.py";
 
 /// The time limit until a repository that has just started answers.
-const READY: Duration = Duration::from_secs(60);
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The name under which the clients store their writes.
 const WRITER: &str = "e2e";
@@ -93,15 +93,15 @@ struct RecoveryTest {
     secrets: EnvFile,
     logs: Vec<LogStore>,
     lanes: Vec<Lane>,
-    marks: WriteProgress,
+    write_progress: WriteProgress,
     bounds: Limits,
     score: Results,
     /// The only service whose data is left when the site is lost. It is not needed if the backups are in a bucket.
     survivor: Option<String>,
     /// When the first copy of each store in the bucket was made.
-    first_copies: Vec<Span>,
+    first_backup_times: Vec<Span>,
     /// What came back at the end: for each store the claims, what was seen, and the size of its backups.
-    returned: Vec<[String; 6]>,
+    restore_results: Vec<[String; 6]>,
 }
 
 /// Runs the test and prints the result. It fails only when the run cannot start. Later errors are reported as failed checks.
@@ -115,18 +115,24 @@ pub(crate) async fn run(files: &Files, options: &Options) -> Result<bool> {
     let env_file = folder.join(".env");
     let name = compiled.plans[Local.name()].identity().project();
     let contract = read(&folder.join("clients.json"))?;
-    let mut clients = Clients::parse(&contract, compiled.known_as())?;
+    let mut clients = Clients::parse(&contract, compiled.deployed_name())?;
     // The edge is not started, and what is not copied would be lost at the end.
     clients.https.clear();
-    clients.postgres.retain(|own| claims.has(&own.component));
+    clients
+        .postgres
+        .retain(|client| claims.has_store(&client.component));
     clients
         .redis_cluster
-        .retain(|own| claims.has(&own.component));
-    clients.jetstream.retain(|own| claims.has(&own.component));
-    clients.clickhouse.retain(|own| claims.has(&own.component));
+        .retain(|client| claims.has_store(&client.component));
+    clients
+        .jetstream
+        .retain(|client| claims.has_store(&client.component));
+    clients
+        .clickhouse
+        .retain(|client| claims.has_store(&client.component));
     let secrets = EnvFile::parse(&read(&env_file)?)?;
-    let _alone = Lock::take(&Docker::local().identity().await?)?;
-    let mut project = Project::open_beside_others(
+    let _alone = Lock::acquire(&Docker::local().engine_id().await?)?;
+    let mut project = Project::open_on_shared_engine(
         name.clone(),
         vec![compose.clone()],
         env_file,
@@ -154,11 +160,11 @@ pub(crate) async fn run(files: &Files, options: &Options) -> Result<bool> {
         redis: clients.redis_cluster,
         secrets,
         lanes: Vec::new(),
-        marks: WriteProgress::default(),
+        write_progress: WriteProgress::default(),
         bounds: options.bounds,
         score: Results::default(),
-        first_copies: Vec::new(),
-        returned: Vec::new(),
+        first_backup_times: Vec::new(),
+        restore_results: Vec::new(),
     };
     if let Err(why) = interruptible(trial.run()).await {
         trial.score.abort(&why);
@@ -167,10 +173,10 @@ pub(crate) async fn run(files: &Files, options: &Options) -> Result<bool> {
     if !trial.score.failed.is_empty() {
         trial
             .project
-            .autopsy(from_ref(&trial.claims.repository))
+            .print_diagnostics(from_ref(&trial.claims.repository))
             .await;
     }
-    trial.score.conclude(&trial.project, options.keep).await
+    trial.score.finish(&trial.project, options.keep).await
 }
 
 impl RecoveryTest {
@@ -178,21 +184,26 @@ impl RecoveryTest {
         self.start_cluster().await?;
         self.fill_stores().await?;
         self.receive_changes().await?;
-        self.each("first backups", |store| store.copy.as_str())
+        self.run_store_tasks("first backups", |store| store.backup_command.as_str())
             .await;
         self.restore_by_mistake().await;
         for database in self.databases.clone() {
-            if self.claims.store(&database.0.component)?.restores_parts {
+            if self
+                .claims
+                .store(&database.0.component)?
+                .has_partial_restore
+            {
                 self.drop_table(&database).await?;
                 self.damage_database(&database).await?;
             } else {
                 let what = "a dropped table and a damaged database";
-                self.score.leave_out(what, "it is restored only as a whole");
+                self.score
+                    .record_skip(what, "it is restored only as a whole");
             }
             self.restore_too_early(&database).await?;
-            self.miss_repository(&database).await?;
-            self.overflow(&database).await?;
-            if database.elects() {
+            self.stop_repository_temporarily(&database).await?;
+            self.overflow_wal_queue(&database).await?;
+            if database.has_auto_failover() {
                 self.interrupt_backup(&database).await?;
             }
         }
@@ -201,15 +212,15 @@ impl RecoveryTest {
             Some(_) => "after the loss of a host",
             None => "after all faults",
         };
-        self.audit(when).await?;
+        self.audit_writes(when).await?;
         self.change_shards().await;
         lane::start(&mut self.lanes, "the restore tests", self.bounds.others).await?;
-        let begun = SystemTime::now().duration_since(UNIX_EPOCH)?;
-        let rivals = self.rivals().await?;
-        self.each("restore tests", |store| store.r#try.as_str())
+        let started_at = SystemTime::now().duration_since(UNIX_EPOCH)?;
+        let rivals = self.contention_count().await?;
+        self.run_store_tasks("restore tests", |store| store.r#try.as_str())
             .await;
         self.check_no_contention(rivals).await;
-        self.check_restore_tests(begun).await?;
+        self.check_restore_tests(started_at).await?;
         self.move_to_bucket().await?;
         self.lose_everything().await
     }
@@ -218,7 +229,7 @@ impl RecoveryTest {
     async fn start_cluster(&mut self) -> Result<()> {
         for SkippedService { service, image } in self.project.skip_unavailable_images().await? {
             let why = format!("image {image} is not available");
-            self.score.leave_out(&service, &why);
+            self.score.record_skip(&service, &why);
         }
         let step = "first start";
         eprintln!("{step}");
@@ -235,17 +246,19 @@ impl RecoveryTest {
             let offers = service.lanes(FailureMode::Killed).await;
             let offers = offers.with_context(|| format!("cannot write to {component}"))?;
             let lanes = offers.into_iter().map(|offer| Lane::new(offer, place));
-            self.lanes.extend(lanes.map(Lane::unhurried));
+            self.lanes.extend(lanes.map(Lane::with_reduced_rate));
         }
         for store in &self.logs {
-            let steps = store.exercise(|service| self.project.has(service)).await;
+            let steps = store
+                .exercise(|service| self.project.has_service(service))
+                .await;
             self.score.check_all(&store.entry.component, steps);
         }
         lane::start(&mut self.lanes, "the first backups", self.bounds.others).await
     }
 
     /// Reads back everything that clients wrote. They stop for this.
-    async fn audit(&mut self, when: &str) -> Result<()> {
+    async fn audit_writes(&mut self, when: &str) -> Result<()> {
         lane::stop(&mut self.lanes).await?;
         let (services, bound) = (&self.services, self.bounds.others);
         lane::read_back(&self.lanes, services, bound, &mut self.score, when).await;
@@ -253,32 +266,36 @@ impl RecoveryTest {
     }
 
     /// Runs a task of each store, which its schedule would run otherwise. Returns when each of them ran.
-    async fn each(&mut self, step: &str, task: fn(&Store) -> &str) -> Vec<Span> {
+    async fn run_store_tasks(&mut self, step: &str, task: fn(&Store) -> &str) -> Vec<Span> {
         eprintln!("{step}");
         let mut spans = Vec::new();
         for store in &self.claims.stores {
             let (component, start) = (&store.component, Instant::now());
-            let work = self.shell.types(task(store));
-            let outcome = self.marks.during(&self.lanes, work).await;
+            let work = self.shell.run_command(task(store));
+            let outcome = self.write_progress.track_during(&self.lanes, work).await;
             let title = format!("{component}: {step}");
             self.score.check(component, &title, outcome.map(drop));
-            self.score.record_event(step, component, start, LINE);
+            self.score
+                .record_event(step, component, start, COMMAND_TIMEOUT);
             spans.push((start, Instant::now()));
         }
         spans
     }
 
     /// Compares what the drills report with the claims.
-    async fn check_restore_tests(&mut self, begun: Duration) -> Result<()> {
+    async fn check_restore_tests(&mut self, started_at: Duration) -> Result<()> {
         let metrics = self.metrics().await?;
         for store in &self.claims.stores {
             let component = &store.component;
             let held = || -> Result<()> {
                 let seconds = |name: &str| metrics.seconds(name, component);
                 let proven = seconds("backup_last_proven_restore_timestamp_seconds")?;
-                ensure!(proven >= begun, "the metrics are of an older restore test");
+                ensure!(
+                    proven >= started_at,
+                    "the metrics are of an older restore test"
+                );
                 let lost = seconds("backup_restore_lost_seconds")?;
-                store.allows(lost, seconds("backup_restore_duration_seconds")?)
+                store.check_within_claim(lost, seconds("backup_restore_duration_seconds")?)
             };
             let title = format!("{component}: its restore test meets the claim");
             self.score.check(component, &title, held());
@@ -287,7 +304,7 @@ impl RecoveryTest {
     }
 
     /// Types the manual steps of a procedure. `lost` are the members whose ID a command may need.
-    async fn follow(&self, steps: &[RunbookStep], lost: &[String]) -> Result<()> {
+    async fn follow_procedure(&self, steps: &[RunbookStep], lost: &[String]) -> Result<()> {
         let mut member_id = String::new();
         for (number, step) in (1..).zip(steps) {
             eprintln!("  {number}. {}", step.description);
@@ -295,12 +312,12 @@ impl RecoveryTest {
             // The output depends on which members have returned so far.
             step.expect = None;
             step.lines
-                .retain(|line| !self.project.left_out().contains(&line.member));
-            let followed = step.follow(async |line| {
-                let types = filled(&line.types, &[("MEMBER_ID", &member_id)]);
+                .retain(|line| !self.project.skipped_services().contains(&line.member));
+            let followed = step.execute(async |line| {
+                let command_line = substitute_words(&line.command, &[("MEMBER_ID", &member_id)]);
                 let printed = match line.member == self.claims.repository {
-                    true => self.types_until(&types).await?,
-                    false => self.shell.types(&types).await?,
+                    true => self.retry_command(&command_line).await?,
+                    false => self.shell.run_command(&command_line).await?,
                 };
                 if let Some(id) = host::member_id(lost, &printed) {
                     id.clone_into(&mut member_id);
@@ -313,10 +330,10 @@ impl RecoveryTest {
     }
 
     /// Types a command until it succeeds.
-    async fn types_until(&self, line: &str) -> Result<String> {
+    async fn retry_command(&self, line: &str) -> Result<String> {
         let mut printed = String::new();
-        wait::until(line, READY, INTERVAL * 2, async || {
-            printed = self.shell.types(line).await?;
+        wait::until(line, READY_TIMEOUT, INTERVAL * 2, async || {
+            printed = self.shell.run_command(line).await?;
             Ok(())
         })
         .await?;
@@ -325,27 +342,31 @@ impl RecoveryTest {
 
     /// Checks that clients could write all the time since `start`.
     fn check_pause(&mut self, step: &str, start: Instant) {
-        let (during, bound) = ((start, Instant::now()), self.bounds.others);
-        if let Some((pause, outcome)) = lane::longest_pause(self.lanes.iter(), during, bound) {
+        let (window, bound) = ((start, Instant::now()), self.bounds.others);
+        if let Some((pause, outcome)) = lane::longest_pause(self.lanes.iter(), window, bound) {
             let title = format!("writes go on ({step})");
             self.score.check("", &title, outcome);
             let event = "longest pause of writes";
-            self.score.measure(step, event, pause, bound);
+            self.score.record_duration(step, event, pause, bound);
         }
     }
 
     /// Ends the current segment of the log, and waits until it is in the archive.
-    async fn archived(&self, database: &Database, primary: &str) -> Result<()> {
-        let segment = database.switch(&self.project, primary).await?;
-        let sent = async || database.has_sent(&self.project, primary, &segment).await;
+    async fn wait_archived(&self, database: &Database, primary: &str) -> Result<()> {
+        let segment = database.switch_wal(&self.project, primary).await?;
+        let sent = async || {
+            database
+                .has_archived(&self.project, primary, &segment)
+                .await
+        };
         let what = "the archive has everything";
         let sent = wait::until(what, self.bounds.rejoin, INTERVAL, sent);
-        self.marks.during(&self.lanes, sent).await
+        self.write_progress.track_during(&self.lanes, sent).await
     }
 
     /// The moments of a store that can be had.
-    async fn moments(&self, component: &str) -> Result<String> {
-        let ask = ["python3", PROGRAM, "moments", component];
+    async fn restore_points(&self, component: &str) -> Result<String> {
+        let ask = ["python3", BACKUP_PROGRAM, "moments", component];
         self.query_repository(&ask).await
     }
 
@@ -355,7 +376,7 @@ impl RecoveryTest {
             "--silent",
             "--show-error",
             "--fail",
-            &self.claims.metrics,
+            &self.claims.metrics_address,
         ];
         self.query_repository(&ask).await.map(Metrics)
     }
@@ -381,24 +402,27 @@ impl RecoveryTest {
         let start = Instant::now();
         for service in &self.services {
             let what = format!("{}: every member has joined", service.component());
-            let left = bound.saturating_sub(start.elapsed());
+            let remaining = bound.saturating_sub(start.elapsed());
             let is_healthy = async || service.check_healthy(&self.project).await;
-            let is_healthy = wait::until(&what, left, INTERVAL, is_healthy);
-            self.marks.during(&self.lanes, is_healthy).await?;
+            let is_healthy = wait::until(&what, remaining, INTERVAL, is_healthy);
+            self.write_progress
+                .track_during(&self.lanes, is_healthy)
+                .await?;
         }
         Ok(())
     }
 
     /// Lets clients write for a while.
-    async fn go_on(&self, time: Duration) {
-        self.marks
-            .during(&self.lanes, tokio::time::sleep(time))
+    async fn let_clients_write(&self, time: Duration) {
+        self.write_progress
+            .track_during(&self.lanes, tokio::time::sleep(time))
             .await;
     }
 
     fn print(&self) {
-        self.score.print(self.lanes.iter().filter_map(Lane::writes));
-        if !self.returned.is_empty() {
+        self.score
+            .print(self.lanes.iter().filter_map(Lane::results_row));
+        if !self.restore_results.is_empty() {
             let heading = [
                 "store",
                 "loss claimed",
@@ -407,7 +431,7 @@ impl RecoveryTest {
                 "time seen",
                 "size of backups",
             ];
-            println!("{}", table(1, heading, &self.returned));
+            println!("{}", table(1, heading, &self.restore_results));
         }
     }
 }

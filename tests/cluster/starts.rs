@@ -37,23 +37,26 @@ pub(crate) struct Options {
 
 /// Runs the chosen cases in turn. Returns whether at least one ran, and none failed.
 pub(crate) async fn run(files: &Files, options: &Options) -> Result<bool> {
-    let (mut passed, mut failed, mut left_out) = (0, 0, 0);
-    for case in chosen(options)? {
-        let (name, begun) = (&case.name, Instant::now());
+    let (mut passed, mut failed, mut skipped) = (0, 0, 0);
+    for case in selected_cases(options)? {
+        let (name, started_at) = (&case.name, Instant::now());
         eprintln!("\ncase {name}");
         let compiled = files.compile(&case.cluster())?;
-        let obstacle = match options.skip.contains(name) {
+        let skip_reason = match options.skip.contains(name) {
             true => Some("excluded on the command line".to_owned()),
             false => images::missing_base(&compiled)
                 .map(|image| format!("image {image} is not available")),
         };
-        if let Some(why) = obstacle {
+        if let Some(why) = skip_reason {
             eprintln!("  left out: case {name} ({why})");
-            left_out += 1;
+            skipped += 1;
             continue;
         }
         if start::test(files, &case, &compiled, options).await? {
-            println!("case {name} passed after {} s", begun.elapsed().as_secs());
+            println!(
+                "case {name} passed after {} s",
+                started_at.elapsed().as_secs()
+            );
             passed += 1;
         } else {
             println!("  FAIL  case {name}");
@@ -63,11 +66,11 @@ pub(crate) async fn run(files: &Files, options: &Options) -> Result<bool> {
             break;
         }
     }
-    println!("starts: {passed} passed, {failed} failed, {left_out} left out");
+    println!("starts: {passed} passed, {failed} failed, {skipped} left out");
     Ok(passed > 0 && failed == 0)
 }
 
-fn chosen(options: &Options) -> Result<Vec<Case>> {
+fn selected_cases(options: &Options) -> Result<Vec<Case>> {
     let mut cases = table::cases();
     let names: Vec<&str> = cases.iter().map(|case| case.name.as_str()).collect();
     for name in options.cases.iter().chain(&options.skip) {

@@ -46,7 +46,7 @@ const MARKER: &str = "a-row-of-ours-";
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 const READ_TIMEOUT: Duration = Duration::from_secs(120);
 const CONNECTION_LIFETIME: Duration = Duration::from_secs(10);
-const RETRY: Duration = Duration::from_millis(200);
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Writes until the file `writes` is gone. Fails when this machine loses its network, so that the caller can move to another host.
 pub(crate) async fn write(options: &Options) -> Result<bool> {
@@ -60,9 +60,9 @@ pub(crate) async fn write(options: &Options) -> Result<bool> {
         std::future::pending::<Result<bool>>().await
     };
     let stopped = async {
-        while stores.order().is_some() {
+        while stores.write_settings().is_some() {
             stores.has_route()?;
-            sleep(RETRY).await;
+            sleep(RETRY_INTERVAL).await;
         }
         anyhow::Ok(true)
     };
@@ -115,7 +115,7 @@ impl<'a> Client<'a> {
                 }
             }
             if has_failed {
-                sleep(RETRY).await;
+                sleep(RETRY_INTERVAL).await;
             }
         }
     }
@@ -123,7 +123,7 @@ impl<'a> Client<'a> {
     /// Connects, and writes until a write fails or a new connection is due.
     async fn session(&mut self, login: &Login, round: usize) -> Result<()> {
         let stores = &self.options.stores;
-        let order = stores.order().context("the test has ended")?;
+        let order = stores.write_settings().context("the test has ended")?;
         let service = stores.service(self.store, login, round, self.writer)?;
         if self.store == Store::Postgres && self.confirmed == 0 {
             // The first use creates the table.
@@ -137,7 +137,8 @@ impl<'a> Client<'a> {
         let expires = self.options.reconnect || login.is_fallback;
         let end = Instant::now() + CONNECTION_LIFETIME;
         let journal = Journal::open(&stores.journal())?;
-        while stores.order().as_ref() == Some(&order) && !(expires && Instant::now() > end) {
+        while stores.write_settings().as_ref() == Some(&order) && !(expires && Instant::now() > end)
+        {
             // A shard keeps its turn until it answers, so that the others do not hide its pause.
             let place = self.confirmed % self.lanes.len();
             let lane = &mut self.lanes[place];
@@ -174,10 +175,10 @@ pub(crate) async fn read_back(arguments: &ReadBack) -> Result<bool> {
 
     for store in used {
         let (mut count, mut lost) = (0, Vec::new());
-        for ((writer, lane), mut ids) in journal::by_lane(&entries, store.name()) {
+        for ((writer, lane), mut ids) in journal::acknowledged_by_lane(&entries, store.name()) {
             count += ids.len();
             let last = ids.last().copied().unwrap_or_default();
-            for id in found(stores, store, (writer, lane), last).await? {
+            for id in stored_ids(stores, store, (writer, lane), last).await? {
                 ids.remove(&id);
             }
             lost.extend(ids.iter().map(|id| format!("{writer} {lane} {id}")));
@@ -197,7 +198,7 @@ pub(crate) async fn read_back(arguments: &ReadBack) -> Result<bool> {
 }
 
 /// The numbers that a store has of one lane of one writer.
-async fn found(
+async fn stored_ids(
     stores: &Stores,
     store: Store,
     (writer, lane): (&str, &str),
@@ -205,7 +206,7 @@ async fn found(
 ) -> Result<Vec<u64>> {
     let (mut found, mut turn) = (Vec::new(), 0);
     let what = format!("reading back {}", store.name());
-    wait::until(&what, READ_TIMEOUT, RETRY, async || {
+    wait::until(&what, READ_TIMEOUT, RETRY_INTERVAL, async || {
         turn += 1;
         let mut outcome = Err(anyhow::anyhow!("the .env cannot be read"));
         for login in stores.logins(None) {

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::place::{End, Fixture, with_previous_setting};
+use crate::place::{CommandOutput, Fixture, with_previous_setting};
 
 impl Fixture {
     /// Git, as it runs in the folder above the generated files.
@@ -28,13 +28,14 @@ impl Fixture {
 
 #[test]
 fn a_branch_is_compared_with_what_it_left_whatever_gen_wrote_since() {
-    let place = Fixture::with("redis local");
+    let place = Fixture::with_parts("redis local");
     let memory = with_previous_setting(&place, "component redis max_memory", "1MiB");
     let config = "minimal/local/config/redis-1/redis/redis.conf";
     place.write(config, "maxmemory 1mb\n");
     place.commit();
     let compared = || {
-        ["--summary", "--markdown"].map(|how| place.run(&format!("diff --base main {how}"), 0).out)
+        ["--summary", "--markdown"]
+            .map(|how| place.run(&format!("diff --base main {how}"), 0).stdout)
     };
     let before = compared();
     place.run("gen", 0).assert_prints("written: ");
@@ -53,7 +54,9 @@ fn a_branch_is_compared_with_what_it_left_whatever_gen_wrote_since() {
         "{comment}"
     );
     assert!(comment.contains(&format!("```text\n{cause}")), "{comment}");
-    let json = place.run("diff --base main --message-format json", 0).out;
+    let json = place
+        .run("diff --base main --message-format json", 0)
+        .stdout;
     let json: serde_json::Value = serde_json::from_str(&json).unwrap();
     assert_eq!(json["clusters"][0]["settings"][0]["old"], "1MiB");
     assert_eq!(json["configuration"][0]["file"], "redis.conf");
@@ -74,7 +77,7 @@ fn a_branch_is_compared_with_what_it_left_whatever_gen_wrote_since() {
 
 #[test]
 fn a_danger_is_shown_with_its_consent() {
-    let place = Fixture::with("clickhouse");
+    let place = Fixture::with_parts("clickhouse");
     with_previous_setting(&place, "component clickhouse retention", "90d");
     place.commit();
     let comment = || place.run("diff --base main --markdown", 0);
@@ -84,7 +87,7 @@ fn a_danger_is_shown_with_its_consent() {
     place.run("gen --allow-danger=minimal --reason=full", 0);
     comment()
         .assert_prints("  allowed: full\n")
-        .hides("other dangers");
+        .assert_not_printed("other dangers");
     // A pull request may have nothing but the consent.
     place.git(&["commit", "--quiet", "--all", "--message", "x"]);
     comment()
@@ -94,7 +97,7 @@ fn a_danger_is_shown_with_its_consent() {
 
 #[test]
 fn a_review_shows_changed_readers_and_sealed_files() {
-    let place = Fixture::with("clickhouse small");
+    let place = Fixture::with_parts("clickhouse small");
     let write = |name: &str, text: &str| place.write(&format!("../secrets/small/{name}"), text);
     let reader = |key: &str, name: &str| format!("age1{} {name}\n", key.repeat(58));
     write("readers", &(reader("a", "laptop") + &reader("c", "ci")));
@@ -122,18 +125,20 @@ fn a_review_shows_changed_readers_and_sealed_files() {
             .assert_prints("small: changed: TOKEN.age\n")
             .assert_prints("small: removed: OLD.age\n")
             .assert_prints("small: added: 5 files in provided/tls.d/\n")
-            .hides("laptop")
-            .hides("SAME")
-            .hides("comment")
-            .hides("nothing changes")
-            .hides("None:");
+            .assert_not_printed("laptop")
+            .assert_not_printed("SAME")
+            .assert_not_printed("comment")
+            .assert_not_printed("nothing changes")
+            .assert_not_printed("None:");
     }
-    place.run("diff minimal --base main", 0).hides("small");
+    place
+        .run("diff minimal --base main", 0)
+        .assert_not_printed("small");
 }
 
 #[test]
 fn a_commit_that_is_not_there_is_told_with_what_to_type() {
-    let place = Fixture::with("clickhouse");
+    let place = Fixture::with_parts("clickhouse");
     let base = |place: &Fixture, revision: &str, code: i32| {
         place.run(&format!("diff --summary --base={revision}"), code)
     };
@@ -161,12 +166,12 @@ fn a_commit_that_is_not_there_is_told_with_what_to_type() {
     base(&clone, "origin/empty", 1)
         .assert_prints("this clone has only the newest commits, and not `origin/empty`")
         .assert_prints(expected);
-    let typed: Vec<&str> = expected.split(' ').skip(1).collect();
-    clone.git(&typed);
+    let args: Vec<&str> = expected.split(' ').skip(1).collect();
+    clone.git(&args);
     base(&clone, "origin/empty", 0);
 
     let mut without = place.command("diff --base main");
-    End::of(without.env("PATH", place.root.path()), 1)
+    CommandOutput::of(without.env("PATH", place.root.path()), 1)
         .assert_prints("there is no `git` on the PATH");
 }
 
@@ -183,17 +188,17 @@ impl Fixture {
 #[test]
 fn a_dangerous_revert_fails_until_the_printed_command_has_run() {
     for is_removed in [false, true] {
-        let place = Fixture::with("clickhouse");
+        let place = Fixture::with_parts("clickhouse");
         with_previous_setting(&place, "component clickhouse retention", "90d");
         if is_removed {
             let compose = "name: other\nservices: {}\nvolumes:\n  data: {}\n";
-            place.leave_behind("other/local/docker-compose.distributed.yml", compose);
+            place.add_stale_file("other/local/docker-compose.distributed.yml", compose);
         }
         place.commit();
         // As git does in a revert, this restores the files and records no consent.
         place.run("gen --allow-danger", 0);
         std::fs::remove_dir_all(place.path("../consent")).unwrap();
-        let comment = place.run("diff --base main --markdown", 0).out;
+        let comment = place.run("diff --base main --markdown", 0).stdout;
         place
             .run("diff --base main --deny-dangers", 1)
             .assert_prints("has no consent");
@@ -208,7 +213,7 @@ fn a_dangerous_revert_fails_until_the_printed_command_has_run() {
                 .args(["-c", &format!("printf '%s\\n' {command}")])
                 .output()
                 .unwrap();
-            End::of(
+            CommandOutput::of(
                 place
                     .command("")
                     .args(String::from_utf8(words.stdout).unwrap().lines()),

@@ -3,34 +3,34 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 
-use crate::place::{End, Fixture};
+use crate::place::{CommandOutput, Fixture};
 
 /// Runs a command while `docker`, `kubectl` and `ssh` are this script.
 #[track_caller]
-fn run(script: &str, typed: &str, code: i32) -> End {
-    let place = Fixture::empty();
-    let tools = place.root.path().join("tools");
+fn run(script: &str, command_line: &str, code: i32) -> CommandOutput {
+    let fixture = Fixture::empty();
+    let tools = fixture.root.path().join("tools");
     fs::create_dir(&tools).unwrap();
     for tool in ["docker", "kubectl", "ssh"] {
         fs::write(tools.join(tool), format!("#!/bin/sh\n{script}\n")).unwrap();
         fs::set_permissions(tools.join(tool), Permissions::from_mode(0o755)).unwrap();
     }
     let path = format!("{}:{}", tools.display(), std::env::var("PATH").unwrap());
-    End::of(place.command(typed).env("PATH", path), code)
+    CommandOutput::of(fixture.command(command_line).env("PATH", path), code)
 }
 
 #[test]
 fn logs_name_every_instance_on_every_target() {
-    for (on, asked) in [("local", "docker"), ("hosts", "ssh"), ("k3s", "kubectl")] {
+    for (on, expected_tool) in [("local", "docker"), ("hosts", "ssh"), ("k3s", "kubectl")] {
         for follow in ["", "--follow"] {
-            let typed = format!("logs minimal pg pg-1 --on {on} -n 7 {follow}");
-            let out = run("echo \"${0##*/} $*\" >&2", &typed, 0).out;
+            let command_line = format!("logs minimal pg pg-1 --on {on} -n 7 {follow}");
+            let out = run("echo \"${0##*/} $*\" >&2", &command_line, 0).stdout;
             let mut lines: Vec<&str> = out.lines().collect();
             lines.sort_unstable();
             assert_eq!(lines.len(), 3, "{out}");
             for (number, line) in (1..).zip(lines) {
                 assert!(
-                    line.starts_with(&format!("pg-{number} | {asked} ")),
+                    line.starts_with(&format!("pg-{number} | {expected_tool} ")),
                     "{line}"
                 );
                 assert!(line.contains(&format!("logs --tail 7 {follow}")), "{line}");
@@ -62,8 +62,8 @@ fn the_console_opens_on_the_primary() {
 #[test]
 fn a_host_that_does_not_answer_is_not_called_down() {
     let down = "echo No route to host >&2; exit 255";
-    for typed in ["psql minimal", "exec minimal pg -- true"] {
-        run(down, typed, 1)
+    for command_line in ["psql minimal", "exec minimal pg -- true"] {
+        run(down, command_line, 1)
             .assert_prints("no member of pg answers")
             .assert_prints("pg-1: No route to host");
     }
@@ -84,13 +84,13 @@ fn a_command_runs_in_an_instance_that_is_up_and_keeps_its_exit_code() {
 
 #[test]
 fn a_wrong_name_says_what_to_type() {
-    for (typed, expected) in [
+    for (command_line, expected) in [
         ("logs minimal natz", "did you mean `nats`?"),
         ("exec minimal nats-streams", "nats-streams is a task"),
         ("psql minimal etcd", "etcd has no psql: name pg"),
         ("psql small --on local", "no member of small has psql"),
         ("logs small cache --on k3s", "`--on local`"),
     ] {
-        run("exit 1", typed, 2).assert_prints(expected);
+        run("exit 1", command_line, 2).assert_prints(expected);
     }
 }

@@ -19,53 +19,55 @@ impl Fixture {
 
 #[test]
 fn a_volume_is_not_left_behind_unasked() {
-    let place = Fixture::with("redis local");
-    let now = place.read(REDIS);
-    let before = place.rename(REDIS, "redis-1-data", "redis-1-store");
-    place
+    let fixture = Fixture::with_parts("redis local");
+    let now = fixture.read(REDIS);
+    let before = fixture.rename(REDIS, "redis-1-data", "redis-1-store");
+    fixture
         .run("gen", 1)
         .assert_prints("error: data of minimal is in danger\n")
         .assert_prints("minimal/local: nothing uses volume redis-1-store any more")
         .assert_prints("minimal/local: volume redis-1-data of redis-1 is new and starts empty")
         .assert_prints("run `cargo xtask gen --allow-danger=minimal`\n")
         .assert_prints("was not changed\n");
-    assert_eq!(place.read(REDIS), before, "nothing is written");
-    place.run("gen --check", 1).hides("refused: ");
-    place
+    assert_eq!(fixture.read(REDIS), before, "nothing is written");
+    fixture
+        .run("gen --check", 1)
+        .assert_not_printed("refused: ");
+    fixture
         .run("gen --allow-danger", 0)
         .assert_prints("written: ");
-    assert_eq!(place.read(REDIS), now);
-    place.run("gen", 0).assert_prints("fresh: ");
+    assert_eq!(fixture.read(REDIS), now);
+    fixture.run("gen", 0).assert_prints("fresh: ");
 }
 
 #[test]
 fn a_cluster_that_never_ran_has_no_data_to_lose() {
-    let place = Fixture::with("redis local");
-    place.git(&["init", "--quiet"]);
-    let change = || drop(place.rename(REDIS, "redis-1-data", "redis-1-store"));
+    let fixture = Fixture::with_parts("redis local");
+    fixture.git(&["init", "--quiet"]);
+    let change = || drop(fixture.rename(REDIS, "redis-1-data", "redis-1-store"));
     change();
-    place.run("gen", 0).assert_prints("written: ");
+    fixture.run("gen", 0).assert_prints("written: ");
     // With secrets, it may have run on this machine.
-    place.run("secrets minimal", 0);
+    fixture.run("secrets minimal", 0);
     change();
-    place
+    fixture
         .run("gen", 1)
         .assert_prints("data of minimal is in danger");
-    place.run("gen --allow-danger", 0);
+    fixture.run("gen --allow-danger", 0);
     // A clone has no secrets, and the cluster may run elsewhere.
-    for file in walkdir::WalkDir::new(place.dir()) {
+    for file in walkdir::WalkDir::new(fixture.dir()) {
         let file = file.unwrap();
         if file.file_name() == ".env" {
             fs::remove_file(file.path()).unwrap();
         }
     }
-    place.commit();
+    fixture.commit();
     change();
     // Only this repository has the commit.
-    place.run("gen", 0).assert_prints("written: ");
-    place.git(&["remote", "add", "origin", "https://git.example.com/shop"]);
+    fixture.run("gen", 0).assert_prints("written: ");
+    fixture.git(&["remote", "add", "origin", "https://git.example.com/shop"]);
     change();
-    place
+    fixture
         .run("gen", 1)
         .assert_prints("data of minimal is in danger")
         .assert_prints("if the cluster never ran or you have backed up the data that you need, run `cargo xtask gen --allow-danger=minimal`");
@@ -73,8 +75,8 @@ fn a_cluster_that_never_ran_has_no_data_to_lose() {
 
 #[test]
 fn a_new_repository_needs_no_consent_until_it_has_secrets_for_servers() {
-    let place = Fixture::with("redis local hosts");
-    let mark = place
+    let fixture = Fixture::with_parts("redis local hosts");
+    let mark = fixture
         .dir()
         .with_file_name("consent")
         .join("minimal/never-deployed");
@@ -82,128 +84,130 @@ fn a_new_repository_needs_no_consent_until_it_has_secrets_for_servers() {
         fs::create_dir_all(mark.parent().unwrap()).unwrap();
         fs::write(&mark, "").unwrap();
     };
-    let change = || drop(place.rename(REDIS, "redis-1-data", "redis-1-store"));
-    place.git(&["init", "--quiet"]);
-    place.git(&["remote", "add", "origin", "https://git.example.com/shop"]);
+    let change = || drop(fixture.rename(REDIS, "redis-1-data", "redis-1-store"));
+    fixture.git(&["init", "--quiet"]);
+    fixture.git(&["remote", "add", "origin", "https://git.example.com/shop"]);
     put_mark();
-    place
+    fixture
         .run("secrets minimal --on local", 0)
-        .hides("removed: ");
+        .assert_not_printed("removed: ");
     change();
-    place.commit();
-    place.run("diff", 1).hides("not allowed");
-    place.run("gen", 0).assert_prints("down minimal --volumes");
+    fixture.commit();
+    fixture.run("diff", 1).assert_not_printed("not allowed");
+    fixture
+        .run("gen", 0)
+        .assert_prints("down minimal --volumes");
     // The pull request that does so may also create the secrets.
-    place
+    fixture
         .run("secrets minimal --on hosts", 0)
         .assert_prints("removed: ");
     assert!(!mark.exists());
-    place.run("diff --base HEAD --deny-dangers", 0);
+    fixture.run("diff --base HEAD --deny-dangers", 0);
     change();
-    place.commit();
-    place.run("diff", 1).assert_prints("not allowed");
-    place
+    fixture.commit();
+    fixture.run("diff", 1).assert_prints("not allowed");
+    fixture
         .run("gen", 1)
         .assert_prints("data of minimal is in danger");
     // A revert brings the mark back, into a clone without secrets.
-    fs::remove_file(place.dir().join("minimal/.env")).unwrap();
+    fs::remove_file(fixture.dir().join("minimal/.env")).unwrap();
     put_mark();
-    place.commit();
-    place
+    fixture.commit();
+    fixture
         .run("gen", 1)
         .assert_prints("data of minimal is in danger");
-    place.run("gen --allow-danger", 0);
+    fixture.run("gen --allow-danger", 0);
     for file in fs::read_dir(mark.parent().unwrap()).unwrap() {
         fs::remove_file(file.unwrap().path()).unwrap();
     }
-    place.run("diff --base HEAD --deny-dangers", 1);
+    fixture.run("diff --base HEAD --deny-dangers", 1);
 }
 
 #[test]
 fn a_claim_is_no_cause_of_lost_data() {
-    let place = Fixture::with("redis local");
-    place.rename(REDIS, "redis-1-data", "redis-1-store");
+    let fixture = Fixture::with_parts("redis local");
+    fixture.rename(REDIS, "redis-1-data", "redis-1-store");
     let path = "minimal/settings.txt";
-    let said = place.read(path) + "cluster survives = \"1 host\"\n";
-    place.write(path, &said);
-    place
+    let edited = fixture.read(path) + "cluster survives = \"1 host\"\n";
+    fixture.write(path, &edited);
+    fixture
         .run("gen", 1)
         .assert_prints("nothing uses volume redis-1-store any more")
-        .hides("survives");
+        .assert_not_printed("survives");
 }
 
 #[test]
 fn a_setting_on_which_data_depends_is_named_with_its_line() {
-    let place = Fixture::with("clickhouse");
-    let now = with_previous_setting(&place, "component clickhouse retention", "90d");
-    place
+    let fixture = Fixture::with_parts("clickhouse");
+    let now = with_previous_setting(&fixture, "component clickhouse retention", "90d");
+    fixture
         .run("gen", 1)
         .assert_prints(&format!("clickhouse retention 90d → {now}"))
         .assert_prints("--> tests/command_line/program.rs:")
         .assert_prints(".retention(");
     // More time, and a setting that was left to its default, lose nothing.
-    with_previous_setting(&place, "component clickhouse retention", "1d");
-    place.run("gen", 0).assert_prints("written: ");
+    with_previous_setting(&fixture, "component clickhouse retention", "1d");
+    fixture.run("gen", 0).assert_prints("written: ");
 }
 
 #[test]
 fn members_that_change_hosts_are_told_which_order_keeps_their_data() {
-    let place = Fixture::with("pg");
+    let fixture = Fixture::with_parts("pg");
     let hosts = "node-0, node-1, node-2, node-3";
-    with_previous_setting(&place, "component pg on", hosts);
+    with_previous_setting(&fixture, "component pg on", hosts);
     let path = "minimal/hosts/node-1/docker-compose.yml";
-    place.rename(path, "pg-1-data", "pg-2-data");
-    place.run("gen", 1).assert_prints("pg on: node-0 gone").assert_prints(
+    fixture.rename(path, "pg-1-data", "pg-2-data");
+    fixture.run("gen", 1).assert_prints("pg on: node-0 gone").assert_prints(
         "to a new one or to the last, as in `node-3, node-1, node-2`; or, if minimal never ran on hosts",
     );
 }
 
 #[test]
 fn an_identity_is_not_changed_unasked() {
-    let place = Fixture::with("pg local");
+    let fixture = Fixture::with_parts("pg local");
     let path = "minimal/local/config/pg-1/patroni/patroni.yml";
-    place.rename(path, "scope: minimal-pg", "scope: shop-pg");
-    place
+    fixture.rename(path, "scope: minimal-pg", "scope: shop-pg");
+    fixture
         .run("gen", 1)
         .assert_prints("minimal/local: pg-1 (scope in patroni.yml): ");
 }
 
 #[test]
 fn a_cluster_that_is_described_no_more_had_data() {
-    let place = Fixture::with("redis local");
+    let fixture = Fixture::with_parts("redis local");
     let text = "name: other\nservices: {}\nvolumes:\n  data: {}\n";
-    place.leave_behind("other/local/docker-compose.distributed.yml", text);
-    place
+    fixture.add_stale_file("other/local/docker-compose.distributed.yml", text);
+    fixture
         .run("gen", 1)
         .assert_prints("cluster other is no longer described; its data would be left behind")
         .assert_prints("other/local: nothing uses volume data any more")
         .assert_prints("run `cargo xtask gen --allow-danger=other`");
-    place
+    fixture
         .run("gen other", 2)
         .assert_prints("to delete its generated files, run `cargo xtask gen --allow-danger=other`");
     // It is none of the only cluster that is asked for.
-    place.run("gen minimal", 0);
-    place
+    fixture.run("gen minimal", 0);
+    fixture
         .run("gen --allow-danger=othr", 2)
         .assert_prints("did you mean `other`?");
 
     // What is allowed of one is not allowed of another, and one command allows what is left.
-    place.rename(REDIS, "redis-1-data", "redis-1-store");
-    place
+    fixture.rename(REDIS, "redis-1-data", "redis-1-store");
+    fixture
         .run("gen --allow-danger=other", 1)
-        .hides("no longer described")
+        .assert_not_printed("no longer described")
         .assert_prints("data of minimal is in danger")
         .assert_prints(
             "to allow all these changes:\n  cargo xtask gen --allow-danger=minimal,other\n",
         );
-    assert!(place.path("other").exists());
-    place.run("gen --allow-danger=minimal,other", 0);
-    assert!(!place.path("other").exists());
+    assert!(fixture.path("other").exists());
+    fixture.run("gen --allow-danger=minimal,other", 0);
+    assert!(!fixture.path("other").exists());
 }
 
 #[test]
 fn a_version_is_not_moved_farther_than_its_data() {
-    let place = Fixture::with("pg k3s");
+    let fixture = Fixture::with_parts("pg k3s");
     for (image, before, refused) in [
         (
             "patroni",
@@ -217,86 +221,86 @@ fn a_version_is_not_moved_farther_than_its_data() {
         ),
         ("k3s", "rancher/k3s:v1.37.1-k3s1", "or go back"),
     ] {
-        let now = with_previous_setting(&place, &format!("image {image}"), before);
-        place
+        let now = with_previous_setting(&fixture, &format!("image {image}"), before);
+        fixture
             .run("gen minimal", 1)
             .assert_prints(&format!("image {image} {before} → {now}"))
             .assert_prints("--> spec/images.toml:")
             .assert_prints("`rollout` refuses this even if it is allowed")
             .assert_prints(refused);
-        with_previous_setting(&place, &format!("image {image}"), &now);
+        with_previous_setting(&fixture, &format!("image {image}"), &now);
     }
     // The program takes one step at a time, but none back.
-    with_previous_setting(&place, "image etcd", "quay.io/coreos/etcd:v3.4.30");
-    place
+    with_previous_setting(&fixture, "image etcd", "quay.io/coreos/etcd:v3.4.30");
+    fixture
         .run("gen minimal", 1)
         .assert_prints("no way back")
-        .hides("`rollout` refuses");
-    place.run("gen minimal --allow-danger", 0);
+        .assert_not_printed("`rollout` refuses");
+    fixture.run("gen minimal --allow-danger", 0);
 }
 
 #[test]
 fn members_that_remember_each_other_do_not_all_move_unasked() {
-    let place = Fixture::fresh();
-    place.rename("minimal/settings.txt", "\"10.0.1.", "\"10.5.1.");
+    let fixture = Fixture::fresh();
+    fixture.rename("minimal/settings.txt", "\"10.0.1.", "\"10.5.1.");
     for host in ["node-1", "node-2", "node-3"] {
         let path = format!("minimal/hosts/{host}/docker-compose.yml");
-        place.rename(&path, "10.0.1.", "10.5.1.");
+        fixture.rename(&path, "10.0.1.", "10.5.1.");
     }
-    place
+    fixture
         .run("gen minimal", 1)
         .assert_prints("--> spec/minimal.toml:")
         .assert_prints("host node-1 address 10.5.1.11 on data → 10.0.1.11 on data")
         .assert_prints("minimal/hosts/node-3: etcd-3 (command, healthcheck): ")
         .assert_prints("--peer-urls=https://10.5.1.13:2382,https://10.0.1.13:2382");
-    place
+    fixture
         .run("diff minimal --summary", 1)
         .assert_prints("  3  node-3, with everything on it\n")
-        .hides("etcd: node-1 (");
+        .assert_not_printed("etcd: node-1 (");
 }
 
 #[test]
 fn a_database_is_not_left_behind_unasked() {
-    let place = Fixture::with("pg local");
-    place.rename(
+    let fixture = Fixture::with_parts("pg local");
+    fixture.rename(
         "minimal/local/config/pg-1/patroni/contents.json",
         "database.orders.app",
         "database.sales.app",
     );
-    place
+    fixture
         .run("gen", 1)
         .assert_prints("a database that is no longer described stays as it is");
 }
 
 #[test]
 fn a_host_keeps_its_data_under_another_name() {
-    let place = Fixture::with("clickhouse small");
+    let fixture = Fixture::with_parts("clickhouse small");
     let [before, after] = ["small/hosts/first", "small/hosts/node-1"];
-    fs::rename(place.path(after), place.path(before)).unwrap();
+    fs::rename(fixture.path(after), fixture.path(before)).unwrap();
     for list in [".manifest", crate::place::DIGESTS] {
-        place.rename(list, &format!("{after}/"), &format!("{before}/"));
+        fixture.rename(list, &format!("{after}/"), &format!("{before}/"));
     }
-    place.rename("small/settings.txt", "node-1", "first");
+    fixture.rename("small/settings.txt", "node-1", "first");
     let compose = format!("{before}/docker-compose.yml");
-    let text = place.read(&compose);
+    let text = fixture.read(&compose);
     let text = text.replace("lurus.host: node-1", "lurus.host: first");
-    place.leave_behind(&compose, &text);
-    place
+    fixture.add_stale_file(&compose, &text);
+    fixture
         .run("diff small --summary", 1)
         .assert_prints("host node-1 name first → node-1 (spec/minimal.toml:")
-        .hides("nothing uses volume")
-        .hides("starts empty");
-    place.run("gen small", 0);
-    assert!(!place.path(before).exists());
-    place.run("gen", 0).assert_prints("fresh: ");
+        .assert_not_printed("nothing uses volume")
+        .assert_not_printed("starts empty");
+    fixture.run("gen small", 0);
+    assert!(!fixture.path(before).exists());
+    fixture.run("gen", 0).assert_prints("fresh: ");
 }
 
 #[test]
 fn a_stream_that_stays_is_named_before_it_refuses_another() {
-    let place = Fixture::with("nats local");
+    let fixture = Fixture::with_parts("nats local");
     let before = "USAGE (events.>, 3 replicas, 64MiB)";
-    with_previous_setting(&place, "component nats stream", before);
-    place
+    with_previous_setting(&fixture, "component nats stream", before);
+    fixture
         .run("gen", 1)
         .assert_prints("nats stream USAGE (events.>, 3 replicas, 64MiB) → EVENTS (")
         .assert_prints("so the servers reject EVENTS")
@@ -305,72 +309,72 @@ fn a_stream_that_stays_is_named_before_it_refuses_another() {
 
 #[test]
 fn a_user_that_is_gone_loses_its_login() {
-    let place = Fixture::with("pg");
+    let fixture = Fixture::with_parts("pg");
     let role = "component pg role = ";
     let user = format!("component pg user = \"anna\"\n{role}");
-    place.rename("minimal/settings.txt", role, &user);
-    place.rename("minimal/README.md", "minimal", "shop");
-    place
+    fixture.rename("minimal/settings.txt", role, &user);
+    fixture.rename("minimal/README.md", "minimal", "shop");
+    fixture
         .run("diff minimal --summary", 1)
         .assert_prints("removed: anna; anna loses its login and its described privileges; ");
 }
 
 #[test]
 fn a_database_does_not_get_another_locale_unasked() {
-    let place = Fixture::with("pg");
-    with_previous_setting(&place, "component pg database", "orders (locale de-DE)");
-    place
+    let fixture = Fixture::with_parts("pg");
+    with_previous_setting(&fixture, "component pg database", "orders (locale de-DE)");
+    fixture
         .run("gen", 1)
         .assert_prints("error: data of minimal is in danger\n")
         .assert_prints("an existing database keeps its locale");
     let moving = "orders (source postgresql://mover@old.example.com/orders)";
-    with_previous_setting(&place, "component pg database", moving);
-    place.run("gen", 0);
+    with_previous_setting(&fixture, "component pg database", moving);
+    fixture.run("gen", 0);
 }
 
 #[test]
 fn another_debian_release_under_postgresql_is_refused_with_its_steps() {
-    let place = Fixture::with("pg");
-    place.rename("minimal/settings.txt", "-bookworm", "-bullseye");
+    let fixture = Fixture::with_parts("pg");
+    fixture.rename("minimal/settings.txt", "-bookworm", "-bullseye");
     let steps = "Change the operating system release of the image";
-    place
+    fixture
         .run("gen", 1)
         .assert_prints("bookworm sorts text differently from bullseye")
         .assert_prints(steps);
     assert!(
-        place
+        fixture
             .read("minimal/book/hosts/components/pg.md")
             .contains(steps)
     );
-    place
+    fixture
         .run("gen --allow-danger=minimal", 0)
         .assert_prints(steps);
 }
 
 #[test]
 fn consent_counts_only_for_the_branch_that_gives_it() {
-    let place = Fixture::with("clickhouse");
+    let fixture = Fixture::with_parts("clickhouse");
     // With secrets, it may have run.
-    place.write("minimal/.env", "");
+    fixture.write("minimal/.env", "");
     let danger = || {
-        let json = place
+        let json = fixture
             .run("diff minimal --base main --message-format json", 0)
-            .out;
+            .stdout;
         serde_json::from_str::<serde_json::Value>(&json).unwrap()["dangers"][0].take()
     };
     // The second time, main has the consent of the first.
     for reason in ["first", "second"] {
-        with_previous_setting(&place, "component clickhouse retention", "90d");
-        place.commit();
+        with_previous_setting(&fixture, "component clickhouse retention", "90d");
+        fixture.commit();
         assert_eq!(danger()["allowed"], false);
-        place.run("gen minimal", 1);
-        place
+        fixture.run("gen minimal", 1);
+        fixture
             .run(&format!("gen minimal --allow-danger --reason {reason}"), 0)
             .assert_prints("consent/minimal/clickhouse-retention-");
         assert_eq!(danger()["reason"], reason);
     }
-    place.run("gen --check", 0);
-    fs::write(place.path("../consent/minimal/mine.allow"), "allow all\n").unwrap();
-    let end = place.command("gen minimal").output().unwrap();
+    fixture.run("gen --check", 0);
+    fs::write(fixture.path("../consent/minimal/mine.allow"), "allow all\n").unwrap();
+    let end = fixture.command("gen minimal").output().unwrap();
     assert!(String::from_utf8_lossy(&end.stderr).contains("mine.allow:1: "));
 }

@@ -6,26 +6,26 @@ use std::os::unix::fs::PermissionsExt as _;
 use crate::place::Fixture;
 
 /// What a command prints to standard error in a repository with these settings.
-fn stderr_of(settings: &str, typed: &str) -> String {
-    let place = Fixture::with("clickhouse small");
-    place.write("../spec/lib.rs", "");
-    place.write(
+fn stderr_of(settings: &str, command_line: &str) -> String {
+    let fixture = Fixture::with_parts("clickhouse small");
+    fixture.write("../spec/lib.rs", "");
+    fixture.write(
         "../Cargo.toml",
         &format!("[package.metadata.lurus]\n{settings}"),
     );
     for tool in ["../tools/ssh", "../tools/docker", "../tools/kubectl"] {
-        place.write(tool, "#!/bin/sh\nexit 1\n");
-        fs::set_permissions(place.path(tool), Permissions::from_mode(0o755)).unwrap();
+        fixture.write(tool, "#!/bin/sh\nexit 1\n");
+        fs::set_permissions(fixture.path(tool), Permissions::from_mode(0o755)).unwrap();
     }
     let path = format!(
         "{}:{}",
-        place.path("../tools").display(),
+        fixture.path("../tools").display(),
         std::env::var("PATH").unwrap()
     );
-    let output = place
-        .command(typed)
+    let output = fixture
+        .command(command_line)
         .env("PATH", path)
-        .env("CARGO_MANIFEST_DIR", place.root.path())
+        .env("CARGO_MANIFEST_DIR", fixture.root.path())
         .output()
         .unwrap();
     String::from_utf8(output.stderr).unwrap()
@@ -34,7 +34,7 @@ fn stderr_of(settings: &str, typed: &str) -> String {
 #[test]
 fn all_commands_follow_it_and_go_to_the_hosts_without_it() {
     let hosts = "default-target = 'hosts'";
-    for (settings, typed, target) in [
+    for (settings, command_line, target) in [
         ("", "status small", "small on hosts"),
         ("", "secrets rotate small", "small on hosts"),
         ("", "logs small nothing", "small on hosts"),
@@ -43,8 +43,11 @@ fn all_commands_follow_it_and_go_to_the_hosts_without_it() {
         (hosts, "status small --on local", "small on local"),
         ("default-target = 'k3s'", "logs small nothing", "k3s"),
     ] {
-        let output = stderr_of(settings, typed);
-        assert!(output.contains(target), "{settings}: {typed}: {output}");
+        let output = stderr_of(settings, command_line);
+        assert!(
+            output.contains(target),
+            "{settings}: {command_line}: {output}"
+        );
     }
 }
 

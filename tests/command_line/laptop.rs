@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::place::End;
+use crate::place::CommandOutput;
 
 const MEMBER: &str = "generated/shop/hosts/node-1/provided/tls.d/cache-1";
 
@@ -14,7 +14,7 @@ impl Laptop {
     fn new() -> Self {
         let laptop = Self(tempfile::tempdir().unwrap());
         std::fs::create_dir(laptop.0.path().join("my shop")).unwrap();
-        laptop.ok(r#"
+        laptop.run_ok(r#"
             mkdir ~/bin ~/origin ~/origin/spec; cd ~/origin; echo ~/bin:"$PATH" >~/path
             printf '#!/bin/sh\nexec "%s" "$@"\n' "$(command -v openssl)" >~/bin/real-openssl
             cp "$TESTS/support/libressl.sh" ~/bin/openssl
@@ -29,7 +29,7 @@ impl Laptop {
     }
 
     #[track_caller]
-    fn run(&self, script: &str, code: i32) -> End {
+    fn run(&self, script: &str, code: i32) -> CommandOutput {
         let prelude = r#"umask 077; ulimit -Sn 256; xtask() { env PATH="$(cat ~/path)" $settings "$XTASK" "$@"; }"#;
         let mut shell = Command::new("sh");
         shell.args(["-ec", &format!("{prelude}\n{script}")]);
@@ -39,41 +39,43 @@ impl Laptop {
         shell.env("HOME", self.0.path()).env("TEAM", "shop");
         shell.env("TESTS", std::env::current_dir().unwrap());
         shell.env("XTASK", env!("CARGO_BIN_EXE_commands"));
-        End::of(shell.current_dir(self.0.path().join("my shop")), code)
+        CommandOutput::of(shell.current_dir(self.0.path().join("my shop")), code)
     }
 
     #[track_caller]
-    fn ok(&self, script: &str) -> End {
+    fn run_ok(&self, script: &str) -> CommandOutput {
         self.run(script, 0)
     }
 
     fn create_secrets(&self) {
         self.run("xtask secrets shop --on hosts", 1)
             .assert_prints("MAIL_TOKEN");
-        self.ok("echo token | xtask secrets set shop mail-token; xtask secrets shop --on hosts");
+        self.run_ok(
+            "echo token | xtask secrets set shop mail-token; xtask secrets shop --on hosts",
+        );
     }
 
     fn first_day(&self) {
-        self.ok("xtask gen");
+        self.run_ok("xtask gen");
         self.create_secrets();
         let unreadable =
             "find generated/shop/local/config generated/shop/hosts/*/config ! -perm -004";
-        assert_eq!(self.ok(unreadable).out, "");
+        assert_eq!(self.run_ok(unreadable).stdout, "");
         for file in ["ca.crt", "tls.crt"] {
-            self.ok(&format!("openssl x509 -noout -text -in {MEMBER}/{file}"))
+            self.run_ok(&format!("openssl x509 -noout -text -in {MEMBER}/{file}"))
                 .assert_prints("ecdsa-with-SHA256");
         }
 
-        self.ok(r#"find generated -type d | while read -r folder; do
+        self.run_ok(r#"find generated -type d | while read -r folder; do
             for name in .DS_Store ._docker-compose.yml 'a b~'; do printf '\377' >"$folder/$name"; done
         done"#);
-        self.ok("xtask gen --check; xtask gen; xtask diff --base HEAD")
-            .hides("DS_Store");
-        self.ok("xtask secrets shop --on hosts")
+        self.run_ok("xtask gen --check; xtask gen; xtask diff --base HEAD")
+            .assert_not_printed("DS_Store");
+        self.run_ok("xtask secrets shop --on hosts")
             .assert_prints(" 0 created");
         self.run("xtask rollout shop --plan", 1)
             .assert_prints("node-1")
-            .hides("not committed");
+            .assert_not_printed("not committed");
         self.run("touch generated/shop/notes; xtask rollout shop --plan", 1)
             .assert_prints("has 1 file that is not committed");
     }
@@ -88,9 +90,9 @@ fn neither_umask_nor_digest_nor_stray_files_do_harm() {
 #[ignore = "needs OpenSSL 3 and the packages of laptop-path.sh; .ci/run has them"]
 fn the_programs_of_macos_are_enough() {
     let laptop = Laptop::new();
-    laptop.ok(r#""$TESTS/support/laptop-path.sh" ~/macos; ln -sf ~/bin/ssh ~/macos/ssh; echo ~/macos >~/path"#);
+    laptop.run_ok(r#""$TESTS/support/laptop-path.sh" ~/macos; ln -sf ~/bin/ssh ~/macos/ssh; echo ~/macos >~/path"#);
     laptop.first_day();
-    laptop.ok(&format!(
+    laptop.run_ok(&format!(
         "cd {MEMBER}; openssl verify -auth_level 2 -CAfile ca.crt tls.crt"
     ));
 }
@@ -109,7 +111,7 @@ fn a_certificate_that_is_not_as_requested_is_discarded() {
         laptop
             .run("xtask secrets shop --on hosts", 1)
             .assert_prints(why);
-        assert_eq!(laptop.ok("find generated -name '*.crt'").out, "");
+        assert_eq!(laptop.run_ok("find generated -name '*.crt'").stdout, "");
     }
 }
 
@@ -117,7 +119,7 @@ fn a_certificate_that_is_not_as_requested_is_discarded() {
 fn personal_settings_reach_no_program() {
     let laptop = Laptop::new();
     laptop.create_secrets();
-    let end = laptop.ok(r#"
+    let end = laptop.run_ok(r#"
         for program in ssh docker openssl; do
             printf '#!/bin/sh\nenv >>~/%s.env\nexit 1\n' $program >~/bin/$program; chmod +x ~/bin/$program
         done
@@ -127,7 +129,7 @@ fn personal_settings_reach_no_program() {
         grep -h -e ^LC_ALL -e ^TAR_ -e ^SHELLOPTS -e ^COMPOSE_PROJECT ~/ssh.env
         grep -h -e ^HOME -e ^COMPOSE_PROJECT ~/docker.env
         grep -h ^OPENSSL_CONF ~/openssl.env"#);
-    end.hides("=personal")
-        .hides("noexec")
-        .hides("not committed");
+    end.assert_not_printed("=personal")
+        .assert_not_printed("noexec")
+        .assert_not_printed("not committed");
 }

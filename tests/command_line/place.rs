@@ -14,11 +14,11 @@ pub(crate) struct Fixture {
 }
 
 /// What a command wrote.
-pub(crate) struct End {
+pub(crate) struct CommandOutput {
     /// To its standard output.
-    pub(crate) out: String,
+    pub(crate) stdout: String,
     /// To its standard output, and then to its standard error.
-    pub(crate) output: String,
+    pub(crate) combined: String,
 }
 
 impl Fixture {
@@ -26,7 +26,7 @@ impl Fixture {
         Fixture::empty_with("")
     }
 
-    /// Like [`Fixture::with`], before `gen`.
+    /// Like [`Fixture::with_parts`], before `gen`.
     pub(crate) fn empty_with(parts: &'static str) -> Fixture {
         Fixture {
             parts,
@@ -36,31 +36,31 @@ impl Fixture {
 
     /// With the files of every cluster.
     pub(crate) fn fresh() -> Fixture {
-        Fixture::with("")
+        Fixture::with_parts("")
     }
 
     /// With the files of `minimal` on hosts, and of only these parts: the stores `pg`, `redis`, `nats` and `clickhouse`,
     /// the targets `local` and `k3s`, and the cluster `small`. Each command compiles them again.
-    pub(crate) fn with(parts: &'static str) -> Fixture {
+    pub(crate) fn with_parts(parts: &'static str) -> Fixture {
         static GENERATED: Mutex<BTreeMap<&str, Fixture>> = Mutex::new(BTreeMap::new());
         let mut all = GENERATED.lock().unwrap_or_else(PoisonError::into_inner);
         let written = all.entry(parts).or_insert_with(|| {
-            let place = Fixture::empty_with(parts);
-            place.run("gen", 0);
-            place
+            let fixture = Fixture::empty_with(parts);
+            fixture.run("gen", 0);
+            fixture
         });
-        let place = Fixture::empty_with(parts);
+        let fixture = Fixture::empty_with(parts);
         for entry in walkdir::WalkDir::new(written.dir()) {
             let entry = entry.unwrap();
             let inside = entry.path().strip_prefix(written.dir()).unwrap();
-            let to = place.dir().join(inside);
+            let to = fixture.dir().join(inside);
             match entry.file_type().is_dir() {
                 true => fs::create_dir_all(to).unwrap(),
                 false => drop(fs::copy(entry.path(), to).unwrap()),
             }
         }
-        place.write(DIGESTS, &written.read(DIGESTS));
-        place
+        fixture.write(DIGESTS, &written.read(DIGESTS));
+        fixture
     }
 
     pub(crate) fn dir(&self) -> PathBuf {
@@ -81,10 +81,10 @@ impl Fixture {
     }
 
     /// A command as it is typed, on these files.
-    pub(crate) fn command(&self, typed: &str) -> Command {
+    pub(crate) fn command(&self, command_line: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_commands"));
         command.arg("--generated").arg(self.dir());
-        command.args(typed.split_whitespace());
+        command.args(command_line.split_whitespace());
         command
             .env("PARTS", self.parts)
             .env_remove("CLICOLOR_FORCE");
@@ -94,12 +94,12 @@ impl Fixture {
 
     /// Runs a command, which ends with this code.
     #[track_caller]
-    pub(crate) fn run(&self, typed: &str, code: i32) -> End {
-        End::of(&mut self.command(typed), code)
+    pub(crate) fn run(&self, command_line: &str, code: i32) -> CommandOutput {
+        CommandOutput::of(&mut self.command(command_line), code)
     }
 
     /// Makes the manifest say that `gen` wrote a file, as an older description would have.
-    pub(crate) fn leave_behind(&self, path: &str, text: &str) {
+    pub(crate) fn add_stale_file(&self, path: &str, text: &str) {
         self.write(path, text);
         let digest = lurus_spec::file_tree::digest(text.as_bytes());
         let manifest = self.read(".manifest");
@@ -107,7 +107,7 @@ impl Fixture {
     }
 
     /// The values of an env file, by name.
-    pub(crate) fn values(&self, path: &str) -> BTreeMap<String, String> {
+    pub(crate) fn env_values(&self, path: &str) -> BTreeMap<String, String> {
         self.read(path)
             .lines()
             .filter(|line| !line.is_empty() && !line.starts_with('#'))
@@ -122,29 +122,29 @@ impl Fixture {
     }
 }
 
-impl End {
+impl CommandOutput {
     #[track_caller]
-    pub(crate) fn of(command: &mut Command, code: i32) -> End {
+    pub(crate) fn of(command: &mut Command, code: i32) -> CommandOutput {
         let output = command.output().unwrap();
-        let out = String::from_utf8(output.stdout).unwrap();
-        let printed = out.clone() + &String::from_utf8(output.stderr).unwrap();
+        let stdout = String::from_utf8(output.stdout).unwrap();
+        let printed = stdout.clone() + &String::from_utf8(output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(code), "{printed}");
-        End {
-            out,
-            output: printed,
+        CommandOutput {
+            stdout,
+            combined: printed,
         }
     }
 
     #[track_caller]
-    pub(crate) fn assert_prints(self, text: &str) -> End {
-        let output = &self.output;
+    pub(crate) fn assert_prints(self, text: &str) -> CommandOutput {
+        let output = &self.combined;
         assert!(output.contains(text), "`{text}` is not in:\n{output}");
         self
     }
 
     #[track_caller]
-    pub(crate) fn hides(self, text: &str) -> End {
-        let output = &self.output;
+    pub(crate) fn assert_not_printed(self, text: &str) -> CommandOutput {
+        let output = &self.combined;
         assert!(!output.contains(text), "`{text}` is in:\n{output}");
         self
     }
@@ -154,13 +154,13 @@ pub(crate) const DIGESTS: &str = "../.generated.lock";
 pub(crate) const CONFIG: &str = "minimal/local/config/nats-1/nats/nats.conf";
 
 /// Makes the committed files those of a description that said something else of one setting.
-pub(crate) fn with_previous_setting(place: &Fixture, setting: &str, output: &str) -> String {
+pub(crate) fn with_previous_setting(fixture: &Fixture, setting: &str, output: &str) -> String {
     let path = "minimal/settings.txt";
-    let recorded = place.read(path);
+    let recorded = fixture.read(path);
     let begin = format!("{setting} = ");
     let line = recorded.lines().find(|line| line.starts_with(&begin));
     let line = line.unwrap_or_else(|| panic!("nothing is said of {setting}"));
-    place.write(
+    fixture.write(
         path,
         &recorded.replace(line, &format!("{begin}\"{output}\"")),
     );

@@ -4,7 +4,7 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Command, Stdio};
 
-use crate::place::{End, Fixture};
+use crate::place::{CommandOutput, Fixture};
 
 /// Notes its arguments. A file tells it to fail, or to kill the command first.
 const STEP: &str = r#"if [ -e "kill.$1" ]; then rm "kill.$1"; until [ -s pid ]; do sleep 0.1; done; kill -9 "$(cat pid)"; exit 1; fi
@@ -40,13 +40,13 @@ impl Bank {
         self.0.read("../steps")
     }
 
-    fn command(&self, typed: &str) -> Command {
+    fn command(&self, command_line: &str) -> Command {
         let path = format!(
             "{}:{}",
             self.0.path("../tools").display(),
             std::env::var("PATH").unwrap()
         );
-        let mut command = self.0.command(typed);
+        let mut command = self.0.command(command_line);
         command
             .env("PATH", path)
             .env("LEDGER", "1")
@@ -55,8 +55,8 @@ impl Bank {
     }
 
     #[track_caller]
-    fn run(&self, typed: &str, code: i32) -> End {
-        End::of(&mut self.command(typed), code)
+    fn run(&self, command_line: &str, code: i32) -> CommandOutput {
+        CommandOutput::of(&mut self.command(command_line), code)
     }
 }
 
@@ -86,10 +86,10 @@ fn a_killed_restore_resumes_with_the_same_values_and_repeats_no_step() {
                 .assert_prints("of ledger is unfinished")
                 .assert_prints("--to '10 minutes ago'");
         }
-        End::of(&mut restore(), 0)
+        CommandOutput::of(&mut restore(), 0)
             .assert_prints("resuming")
             .assert_prints("ledger is back to 2020-01-01 11:58:00 UTC")
-            .hides("will be lost");
+            .assert_not_printed("will be lost");
         let steps = bank.steps();
         let values = steps
             .lines()
@@ -112,7 +112,7 @@ fn a_killed_restore_resumes_with_the_same_values_and_repeats_no_step() {
 #[test]
 fn nothing_changes_before_the_checks_and_the_name() {
     let bank = Bank::new();
-    for (typed, code, expected) in [
+    for (command_line, code, expected) in [
         (
             "--to 2020-01-01T12:00Z --plan",
             0,
@@ -138,7 +138,7 @@ fn nothing_changes_before_the_checks_and_the_name() {
         ),
         ("web --to now", 2, "name ledger"),
     ] {
-        bank.run(&format!("restore bank {typed}"), code)
+        bank.run(&format!("restore bank {command_line}"), code)
             .assert_prints(expected);
     }
     for (file, expected) in [
@@ -152,13 +152,13 @@ fn nothing_changes_before_the_checks_and_the_name() {
         bank.write(file, "a colleague\n");
         bank.run(RESTORE, 1)
             .assert_prints(expected)
-            .hides("unfinished");
+            .assert_not_printed("unfinished");
         bank.remove(file);
     }
     assert_eq!(bank.steps(), "");
     bank.write("unreadable", "");
     bank.run(&format!("{RESTORE} --anyway"), 0)
-        .hides("resuming");
+        .assert_not_printed("resuming");
 }
 
 #[test]
@@ -172,7 +172,8 @@ fn an_unfinished_restore_is_reported_until_it_is_abandoned() {
             .assert_prints("unfinished (2 of 4 steps; next: load it)");
     }
     bank.run(&format!("{RESTORE} --on local --abandon"), 0);
-    bank.run("status bank --on local", 1).hides("unfinished");
+    bank.run("status bank --on local", 1)
+        .assert_not_printed("unfinished");
 }
 
 #[test]
@@ -180,7 +181,7 @@ fn a_restore_that_was_abandoned_with_stopped_members_is_remembered() {
     let bank = Bank::new();
     bank.run("gen", 0);
     let restore = "restore bank --only all --on local --yes";
-    for way_out in [restore.to_owned(), format!("{restore} --abandon --anyway")] {
+    for recovery_command in [restore.to_owned(), format!("{restore} --abandon --anyway")] {
         bank.write("fail.overwrite", "");
         bank.run(restore, 1);
         bank.run(&format!("{restore} --abandon"), 0);
@@ -193,8 +194,9 @@ fn a_restore_that_was_abandoned_with_stopped_members_is_remembered() {
                 .assert_prints("was abandoned after 1 of 2 steps");
         }
         bank.remove("fail.overwrite");
-        bank.run(&way_out, 0);
-        bank.run("status bank --on local", 1).hides("abandoned");
+        bank.run(&recovery_command, 0);
+        bank.run("status bank --on local", 1)
+            .assert_not_printed("abandoned");
     }
 }
 
@@ -217,7 +219,8 @@ fn an_abandoned_restore_with_unknown_steps_keeps_members_stopped() {
     bank.run("up bank", 1).assert_prints("was abandoned");
     bank.remove("fail.overwrite");
     bank.run(restore, 0);
-    bank.run("status bank --on local", 1).hides("abandoned");
+    bank.run("status bank --on local", 1)
+        .assert_not_printed("abandoned");
 }
 
 #[test]
@@ -232,7 +235,8 @@ fn a_restore_that_is_resumed_after_its_overwrite_lifts_the_guard() {
     bank.run(&format!("{RESTORE} --on local"), 1);
     bank.remove("fail.open");
     bank.run(&format!("{RESTORE} --on local"), 0);
-    bank.run("status bank --on local", 1).hides("abandoned");
+    bank.run("status bank --on local", 1)
+        .assert_not_printed("abandoned");
 }
 
 #[test]
@@ -241,13 +245,15 @@ fn a_step_that_finds_no_primary_leaves_nothing_to_resume() {
     bank.write("primary", "none");
     bank.run(RESTORE, 1)
         .assert_prints("no primary")
-        .hides("unfinished");
+        .assert_not_printed("unfinished");
 }
 
 #[test]
 fn a_site_is_not_restored_with_a_new_key_unasked() {
     let bank = Bank::new();
-    let run = |typed: &str, code| End::of(bank.command(typed).env("DATA_KEY", "1"), code);
+    let run = |command_line: &str, code| {
+        CommandOutput::of(bank.command(command_line).env("DATA_KEY", "1"), code)
+    };
     let restore = "restore bank --site --confirm bank";
     run("gen bank", 0);
     bank.0.write("bank/.env", "# Written from memory.\n");
@@ -256,7 +262,7 @@ fn a_site_is_not_restored_with_a_new_key_unasked() {
         .assert_prints("`cargo xtask secrets bank --allow-danger`");
     assert!(!bank.0.read("bank/.env").contains("DATA_KEY"));
     run("secrets bank --allow-danger", 0).assert_prints("DATA_KEY is new");
-    run("secrets bank", 0).hides("DATA_KEY is new");
+    run("secrets bank", 0).assert_not_printed("DATA_KEY is new");
     run(&format!("{restore} --plan"), 0).assert_prints("DATA_KEY of this clone has to be");
 }
 
@@ -326,7 +332,7 @@ fn a_repeated_restore_keeps_the_time_of_its_first_attempt() {
 fn a_dump_is_a_new_private_file_that_is_complete_or_missing() {
     let bank = Bank::new();
     let file = bank.0.root.path().join("ledger.dump");
-    let dump = |code| End::of(bank.command("restore bank --yes --dump").arg(&file), code);
+    let dump = |code| CommandOutput::of(bank.command("restore bank --yes --dump").arg(&file), code);
     bank.write("unreadable", "");
     dump(1);
     assert!(!file.exists());
@@ -404,17 +410,17 @@ fn each_command_runs_its_procedure() {
         .assert_prints("two backups");
     // Nothing but the store's own lines may reach a program that reads them.
     let list = bank.run("backup bank --list --message-format json", 0);
-    assert_eq!(list.out, "two backups json\n");
+    assert_eq!(list.stdout, "two backups json\n");
     bank.run("backup bank --message-format json", 2);
     bank.run("run bank", 0)
         .assert_prints("cargo xtask run bank audit ledger --set year=YEAR");
-    for typed in [
+    for command_line in [
         "backup bank --plan",
         "backup bank",
         "backup bank --test",
         "run bank audit --set year=2020 --yes",
     ] {
-        bank.run(typed, 0);
+        bank.run(command_line, 0);
     }
     assert_eq!(
         bank.steps(),

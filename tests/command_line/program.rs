@@ -27,15 +27,15 @@ fn clusters() -> Vec<Cluster> {
             ]
         }
         Err(_) if std::env::var("RELEASE").is_ok() => vec![shop("shop")],
-        Err(_) if has("small") => vec![stores(), cache()],
+        Err(_) if has_part("small") => vec![stores(), cache()],
         Err(_) => vec![stores()],
     }
 }
 
-/// Whether the test has asked for this store, target or cluster with `Fixture::with`.
-fn has(part: &str) -> bool {
+/// Whether the test has asked for this store, target or cluster with `Fixture::with_parts`.
+fn has_part(part: &str) -> bool {
     let parts = std::env::var("PARTS").unwrap_or_default();
-    parts.is_empty() || parts.split(' ').any(|asked| asked == part)
+    parts.is_empty() || parts.split(' ').any(|requested| requested == part)
 }
 
 /// A cluster with one warning.
@@ -129,21 +129,21 @@ fn stores() -> Cluster {
     let mut cluster = empty("minimal")
         .may_be_lost("only tests write to it")
         .book(Language::English);
-    let has_stacks = has("redis") || has("nats");
+    let has_stacks = has_part("redis") || has_part("nats");
     if has_stacks {
         cluster.omit(TargetFeature::Stacks, "hosts");
     }
-    if has("k3s") {
+    if has_part("k3s") {
         cluster = cluster.target("k3s");
         cluster.omit(TargetFeature::Networks, "k3s");
         if has_stacks {
             cluster.omit(TargetFeature::Stacks, "k3s");
         }
     }
-    if !has("local") {
+    if !has_part("local") {
         cluster = cluster.without_target("local");
     }
-    if has("pg") {
+    if has_part("pg") {
         let etcd = cluster.add(Etcd::new("etcd").on(NODES));
         let pg = Patroni::new("pg").on(NODES).etcd(&etcd);
         let pg = cluster.add(pg.role("app").database("orders"));
@@ -156,7 +156,7 @@ fn stores() -> Cluster {
             });
         }
     }
-    if has("redis") {
+    if has_part("redis") {
         cluster.add(
             RedisCluster::new("redis")
                 .stack("redis-cluster")
@@ -166,7 +166,7 @@ fn stores() -> Cluster {
                 .max_memory("256MiB"),
         );
     }
-    if has("nats") {
+    if has_part("nats") {
         cluster.add(
             Nats::new("nats")
                 .stack("nats-cluster")
@@ -174,7 +174,7 @@ fn stores() -> Cluster {
                 .stream(Stream::new("EVENTS").subject("events.>").max_bytes("64MiB")),
         );
     }
-    if has("clickhouse") {
+    if has_part("clickhouse") {
         cluster.add(
             ClickHouse::new("clickhouse")
                 .on([hosts::NODE_3])

@@ -19,7 +19,7 @@ fn entries(folder: impl AsRef<Path>) -> Vec<std::path::PathBuf> {
 }
 
 /// The threads of a command and the processes of its group; `None` unless all of them sleep.
-fn sleepers(command: u32) -> Option<Vec<String>> {
+fn sleeping_threads(command: u32) -> Option<Vec<String>> {
     let all = [entries("/proc"), entries(format!("/proc/{command}/task"))];
     let mut found = Vec::new();
     for path in all.concat() {
@@ -42,9 +42,9 @@ fn a_release_on_three_hosts_makes_at_most_30_calls_in_sequence() {
     let waiting = root.join("waiting");
     fs::create_dir(&waiting).unwrap();
     let mut rounds = 0;
-    let status = rig.with(&flags("outdated", "web-1 web-2 web-3"), || {
+    let status = rig.with_files(&flags("outdated", "web-1 web-2 web-3"), || {
         let output = File::create(root.join("said")).unwrap();
-        let mut command = rig.inside(rig.0.command("rollout shop --yes"));
+        let mut command = rig.mocked_command(rig.0.command("rollout shop --yes"));
         command.stdout(output.try_clone().unwrap()).stderr(output);
         let mut child = command.process_group(0).spawn().unwrap();
         loop {
@@ -52,10 +52,10 @@ fn a_release_on_three_hosts_makes_at_most_30_calls_in_sequence() {
                 return status;
             }
             sleep(Duration::from_millis(25));
-            let look = || Some((entries(&waiting), sleepers(child.id())?));
+            let snapshot = || Some((entries(&waiting), sleeping_threads(child.id())?));
             if !entries(&waiting).is_empty()
-                && let Some(first) = look()
-                && look().as_ref() == Some(&first)
+                && let Some(first) = snapshot()
+                && snapshot().as_ref() == Some(&first)
             {
                 rounds += 1;
                 for call in first.0 {
@@ -67,7 +67,10 @@ fn a_release_on_three_hosts_makes_at_most_30_calls_in_sequence() {
     });
     let printed = rig.0.read("../said");
     assert!(status.success(), "{printed}");
-    assert_eq!(rig.changes().matches(" up -d --no-deps web-").count(), 3);
+    assert_eq!(
+        rig.take_changes().matches(" up -d --no-deps web-").count(),
+        3
+    );
     for step in ["the migration of web", "web-3 has not crashed"] {
         assert!(printed.contains(step), "{printed}");
     }

@@ -7,11 +7,11 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use self::Cell::{Anyway, NoHosts, Refuses, Spares, Waits, Waives};
+use self::Expectation::{NeedsAnyway, NotApplicable, Refuses, StopsNoMember, Waits, Waives};
 use crate::place::Fixture;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Trouble {
+enum ClusterFault {
     UnfinishedRestore,
     AbandonedRestore,
     Maintenance,
@@ -23,64 +23,64 @@ enum Trouble {
     UnansweredPeer,
 }
 
-const TROUBLES: [Trouble; 7] = [
-    Trouble::UnfinishedRestore,
-    Trouble::AbandonedRestore,
-    Trouble::Maintenance,
-    Trouble::UnresponsivePeer,
-    Trouble::StoppedPeer,
-    Trouble::FailingPeer,
-    Trouble::UnansweredPeer,
+const CLUSTER_FAULTS: [ClusterFault; 7] = [
+    ClusterFault::UnfinishedRestore,
+    ClusterFault::AbandonedRestore,
+    ClusterFault::Maintenance,
+    ClusterFault::UnresponsivePeer,
+    ClusterFault::StoppedPeer,
+    ClusterFault::FailingPeer,
+    ClusterFault::UnansweredPeer,
 ];
 
 #[derive(Clone, Copy, Debug)]
-enum Cell {
+enum Expectation {
     /// With these words, and also with `--anyway`.
     Refuses(&'static str),
     /// It refuses, and with `--anyway` its plan names this waiver.
-    Anyway(&'static str),
+    NeedsAnyway(&'static str),
     /// Its plan has these words without any flag.
     Waives(&'static str),
     /// The check of PostgreSQL comes before the first stop of one of its members.
     Waits,
     /// It stops no member of PostgreSQL.
-    Spares,
+    StopsNoMember,
     /// `local` cannot be in this state.
-    NoHosts,
+    NotApplicable,
 }
 
-const UNFINISHED: Cell = Refuses("is unfinished");
-const ABANDONED: Cell = Refuses("may lose data");
-const OUT: Cell = Refuses("node-3 is in maintenance");
-const SILENT: Cell = Refuses("node-3 does not answer");
-const DOWN: Cell = Anyway("host-down");
-const SICK: Cell = Anyway("unhealthy-member");
+const UNFINISHED: Expectation = Refuses("is unfinished");
+const ABANDONED: Expectation = Refuses("may lose data");
+const IN_MAINTENANCE: Expectation = Refuses("node-3 is in maintenance");
+const HOST_UNRESPONSIVE: Expectation = Refuses("node-3 does not answer");
+const HOST_DOWN: Expectation = NeedsAnyway("host-down");
+const MEMBER_UNHEALTHY: Expectation = NeedsAnyway("unhealthy-member");
 
-/// The cells are in the order of [`TROUBLES`].
+/// The cells are in the order of [`CLUSTER_FAULTS`].
 #[rustfmt::skip]
-const TABLE: &[(&str, [Cell; 7])] = &[
-    ("rollout shop",                              [UNFINISHED, ABANDONED, OUT, SILENT, Waits, Waits, SICK]),
-    ("up shop",                                   [UNFINISHED, ABANDONED, NoHosts, NoHosts, Waives("`up` waives unhealthy-member"), Waives("its check does not pass now"), Waives("`up` waives unhealthy-member")]),
-    ("restart shop pg-2",                         [UNFINISHED, ABANDONED, DOWN, DOWN, SICK, Waits, SICK]),
-    ("reboot shop node-2",                        [UNFINISHED, ABANDONED, DOWN, DOWN, SICK, Waits, SICK]),
-    ("maintenance shop node-2",                   [UNFINISHED, SICK, DOWN, DOWN, SICK, Waits, SICK]),
-    ("maintenance shop node-3 --end",             [UNFINISHED, ABANDONED, Spares, SILENT, Spares, Spares, Spares]),
-    ("secrets rotate shop PG_SUPERUSER_PASSWORD --on hosts", [UNFINISHED, Refuses("must be healthy"), Refuses("must be healthy"), SILENT, Refuses("must be healthy"), Waits, Refuses("must be healthy")]),
-    ("switchover shop pg",                        [UNFINISHED, ABANDONED, Spares, Spares, Spares, Spares, Spares]),
-    ("stop shop web",                             [UNFINISHED, Spares, OUT, Refuses("node-3, which does not answer"), Spares, Spares, Spares]),
-    ("start shop web",                            [UNFINISHED, Spares, OUT, Refuses("node-3, which does not answer"), Spares, Spares, Spares]),
-    ("restore shop pg --to now",                  [UNFINISHED, Waives("the restore waives abandoned-restore"), OUT, SILENT, Waives("outage: pg is down"), Waives("outage: pg is down"), Waives("outage: pg is down")]),
-    ("backup shop pg",                            [UNFINISHED, Spares, Spares, Spares, Spares, Spares, Spares]),
-    ("run shop quorum-recovery etcd-1",           [UNFINISHED, ABANDONED, Spares, Spares, Spares, Spares, Spares]),
-    ("copy shop-staging shop --no-scrub --overwrite-production", [UNFINISHED, Spares, Spares, Spares, Spares, Spares, Spares]),
-    ("move shop start",                           [UNFINISHED, Spares, Spares, Spares, Spares, Spares, Spares]),
+const TABLE: &[(&str, [Expectation; 7])] = &[
+    ("rollout shop",                              [UNFINISHED, ABANDONED, IN_MAINTENANCE, HOST_UNRESPONSIVE, Waits, Waits, MEMBER_UNHEALTHY]),
+    ("up shop",                                   [UNFINISHED, ABANDONED, NotApplicable, NotApplicable, Waives("`up` waives unhealthy-member"), Waives("its check does not pass now"), Waives("`up` waives unhealthy-member")]),
+    ("restart shop pg-2",                         [UNFINISHED, ABANDONED, HOST_DOWN, HOST_DOWN, MEMBER_UNHEALTHY, Waits, MEMBER_UNHEALTHY]),
+    ("reboot shop node-2",                        [UNFINISHED, ABANDONED, HOST_DOWN, HOST_DOWN, MEMBER_UNHEALTHY, Waits, MEMBER_UNHEALTHY]),
+    ("maintenance shop node-2",                   [UNFINISHED, MEMBER_UNHEALTHY, HOST_DOWN, HOST_DOWN, MEMBER_UNHEALTHY, Waits, MEMBER_UNHEALTHY]),
+    ("maintenance shop node-3 --end",             [UNFINISHED, ABANDONED, StopsNoMember, HOST_UNRESPONSIVE, StopsNoMember, StopsNoMember, StopsNoMember]),
+    ("secrets rotate shop PG_SUPERUSER_PASSWORD --on hosts", [UNFINISHED, Refuses("must be healthy"), Refuses("must be healthy"), HOST_UNRESPONSIVE, Refuses("must be healthy"), Waits, Refuses("must be healthy")]),
+    ("switchover shop pg",                        [UNFINISHED, ABANDONED, StopsNoMember, StopsNoMember, StopsNoMember, StopsNoMember, StopsNoMember]),
+    ("stop shop web",                             [UNFINISHED, StopsNoMember, IN_MAINTENANCE, Refuses("node-3, which does not answer"), StopsNoMember, StopsNoMember, StopsNoMember]),
+    ("start shop web",                            [UNFINISHED, StopsNoMember, IN_MAINTENANCE, Refuses("node-3, which does not answer"), StopsNoMember, StopsNoMember, StopsNoMember]),
+    ("restore shop pg --to now",                  [UNFINISHED, Waives("the restore waives abandoned-restore"), IN_MAINTENANCE, HOST_UNRESPONSIVE, Waives("outage: pg is down"), Waives("outage: pg is down"), Waives("outage: pg is down")]),
+    ("backup shop pg",                            [UNFINISHED, StopsNoMember, StopsNoMember, StopsNoMember, StopsNoMember, StopsNoMember, StopsNoMember]),
+    ("run shop quorum-recovery etcd-1",           [UNFINISHED, ABANDONED, StopsNoMember, StopsNoMember, StopsNoMember, StopsNoMember, StopsNoMember]),
+    ("copy shop-staging shop --no-scrub --overwrite-production", [UNFINISHED, StopsNoMember, StopsNoMember, StopsNoMember, StopsNoMember, StopsNoMember, StopsNoMember]),
+    ("move shop start",                           [UNFINISHED, StopsNoMember, StopsNoMember, StopsNoMember, StopsNoMember, StopsNoMember, StopsNoMember]),
     (APPLY,                                       [UNFINISHED, ABANDONED, Waits, Waits, Waits, Waits, Waits]),
 ];
 
 const APPLY: &str = "apply.sh";
 
 /// The commands that change no running cluster. `down` and `e2e` end a whole local one, and `exec` and `psql` do what they are told.
-const OTHERS: &str = "gen diff check completions verify explain options graph pins history images set-image \
+const OTHER_COMMANDS: &str = "gen diff check completions verify explain options graph pins history images set-image \
                       status logs queries tunnel down e2e exec psql";
 
 const JOURNAL: &str = r#"{"began":"2027-01-01 10:00:00","id":"restore pg","title":"the restore of pg","command":"cargo xtask restore shop pg","values":{},"steps":["stop","overwrite"],"done":1}"#;
@@ -113,8 +113,8 @@ impl Rig {
                 -addext subjectAltName=DNS:shop.example.com -keyout tls.key -out tls.crt",
         );
         assert!(variable != "RELEASE" || rig.run(certificate).0);
-        for typed in ["gen", "secrets shop"] {
-            let (is_done, output) = rig.run(rig.0.command(typed));
+        for command_line in ["gen", "secrets shop"] {
+            let (is_done, output) = rig.run(rig.0.command(command_line));
             assert!(is_done, "{output}");
         }
         // What `docker compose config` makes of the files of `local`.
@@ -140,7 +140,7 @@ impl Rig {
     }
 
     /// A command that finds the mocks.
-    pub(crate) fn inside(&self, mut command: Command) -> Command {
+    pub(crate) fn mocked_command(&self, mut command: Command) -> Command {
         let (root, path) = (self.0.root.path(), std::env::var("PATH").unwrap());
         command
             .current_dir(root)
@@ -154,13 +154,13 @@ impl Rig {
 
     /// Whether it has succeeded, and what it has printed.
     fn run(&self, command: Command) -> (bool, String) {
-        let output = self.inside(command).output().unwrap();
+        let output = self.mocked_command(command).output().unwrap();
         let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         (output.status.success(), printed)
     }
 
     /// Does some work while the rig has these files.
-    pub(crate) fn with<T>(&self, files: &[(String, String)], work: impl FnOnce() -> T) -> T {
+    pub(crate) fn with_files<T>(&self, files: &[(String, String)], work: impl FnOnce() -> T) -> T {
         for (path, text) in files {
             self.0.write(&format!("../{path}"), text);
         }
@@ -185,7 +185,7 @@ impl Rig {
     }
 
     /// What Docker was told to stop or start since the last call.
-    pub(crate) fn changes(&self) -> String {
+    pub(crate) fn take_changes(&self) -> String {
         let path = self.0.root.path().join("changes");
         let changes = fs::read_to_string(&path).unwrap_or_default();
         fs::write(path, "").unwrap();
@@ -193,13 +193,13 @@ impl Rig {
     }
 
     /// What is wrong with a cell, if anything.
-    fn fault(&self, typed: &str, cell: Cell) -> Option<String> {
-        let plan = |flag: &str| match typed {
+    fn mismatch(&self, command_line: &str, expectation: Expectation) -> Option<String> {
+        let plan = |flag: &str| match command_line {
             APPLY => self.apply(),
-            _ if typed.starts_with("up ") => {
+            _ if command_line.starts_with("up ") => {
                 self.run(self.0.command("rollout shop --on local --plan"))
             }
-            _ => self.run(self.0.command(&format!("{typed} --plan {flag}"))),
+            _ => self.run(self.0.command(&format!("{command_line} --plan {flag}"))),
         };
         let has_flag = [
             "rollout",
@@ -208,15 +208,15 @@ impl Rig {
             "maintenance shop node-2",
             "secrets",
         ];
-        let has_flag = has_flag.iter().any(|start| typed.starts_with(start));
+        let has_flag = has_flag.iter().any(|start| command_line.starts_with(start));
         let (is_planned, mut said) = plan("");
-        let is_right = match cell {
+        let is_right = match expectation {
             Refuses(words) => {
                 let refuses =
                     |(is_planned, said): (bool, String)| !is_planned && said.contains(words);
                 refuses((is_planned, said.clone())) && (!has_flag || refuses(plan("--anyway")))
             }
-            Anyway(name) => {
+            NeedsAnyway(name) => {
                 let advises = !is_planned && said.contains(&format!("`--anyway={name}`"));
                 // The advice is enough, and a second refusal may follow the first.
                 let follow = |said: &str| {
@@ -234,7 +234,7 @@ impl Rig {
                 advises && is_planned && waived.contains(&format!("`--anyway` waives {name}: "))
             }
             Waives(words) => is_planned && said.contains(words),
-            Waits if typed == APPLY => !is_planned && said.contains("in vain for pg"),
+            Waits if command_line == APPLY => !is_planned && said.contains("in vain for pg"),
             Waits => {
                 let is_check = |line: &str| {
                     line.ends_with("until pg is healthy") || line.ends_with("all checks pass")
@@ -242,10 +242,10 @@ impl Rig {
                 let check = said.lines().position(is_check);
                 is_planned && check.is_some() && check < said.lines().position(stops_pg)
             }
-            Spares => is_planned && !said.lines().any(stops_pg),
-            NoHosts => unreachable!("it is skipped"),
+            StopsNoMember => is_planned && !said.lines().any(stops_pg),
+            NotApplicable => unreachable!("it is skipped"),
         };
-        let changes = self.changes();
+        let changes = self.take_changes();
         (!is_right || !changes.is_empty()).then(|| format!("{said}{changes}"))
     }
 }
@@ -268,7 +268,7 @@ pub(crate) fn flags(prefix: &str, members: &str) -> Vec<(String, String)> {
     paths.map(|path| (path, String::new())).collect()
 }
 
-impl Trouble {
+impl ClusterFault {
     fn files(self) -> Vec<(String, String)> {
         let marks = |name: &str, text: &str| {
             let folders = HOSTS.map(|host| format!("{host}/shop.state")).into_iter();
@@ -301,28 +301,28 @@ impl Trouble {
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn each_command_refuses_waits_or_names_its_waiver() {
     let (rig, mut faults) = (Rig::new(), Vec::new());
-    for (typed, cells) in TABLE {
+    for (command_line, expectations) in TABLE {
         // These restart only what has changed.
-        let outdated = match typed.split(' ').next() {
+        let outdated = match command_line.split(' ').next() {
             Some("rollout" | "up" | APPLY) => flags("outdated", "pg-1 pg-2"),
             _ => Vec::new(),
         };
-        for (trouble, cell) in TROUBLES.into_iter().zip(*cells) {
-            if !matches!(cell, NoHosts) {
-                let files = [trouble.files(), outdated.clone()].concat();
-                let fault = rig.with(&files, || rig.fault(typed, cell));
-                faults.extend(
-                    fault.map(|said| format!("`{typed}`, {trouble:?}: not {cell:?}\n{said}")),
-                );
+        for (cluster_fault, expectation) in CLUSTER_FAULTS.into_iter().zip(*expectations) {
+            if !matches!(expectation, NotApplicable) {
+                let files = [cluster_fault.files(), outdated.clone()].concat();
+                let fault = rig.with_files(&files, || rig.mismatch(command_line, expectation));
+                faults.extend(fault.map(|said| {
+                    format!("`{command_line}`, {cluster_fault:?}: not {expectation:?}\n{said}")
+                }));
             }
         }
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
 
     // The mocks are not why it waits.
-    let (is_done, said) = rig.with(&flags("outdated", "pg-1"), || rig.apply());
+    let (is_done, said) = rig.with_files(&flags("outdated", "pg-1"), || rig.apply());
     assert!(
-        is_done && rig.changes().contains("--force-recreate pg-1"),
+        is_done && rig.take_changes().contains("--force-recreate pg-1"),
         "{said}"
     );
 }
@@ -331,32 +331,32 @@ fn each_command_refuses_waits_or_names_its_waiver() {
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn what_does_not_answer_is_neither_serving_nor_down() {
     let rig = Rig::new();
-    let plan = |silent: &str, typed: &str| {
+    let plan = |silent: &str, command_line: &str| {
         let files = [
             flags("unanswered", silent),
             flags("outdated", "web-1 web-2 web-3"),
         ];
-        rig.with(&files.concat(), || {
-            rig.run(rig.0.command(&format!("{typed} --plan")))
+        rig.with_files(&files.concat(), || {
+            rig.run(rig.0.command(&format!("{command_line} --plan")))
         })
     };
-    for (silent, typed) in [
+    for (silent, command_line) in [
         ("node-2 node-3", "restart shop web-1"),
         ("node-1 node-2 node-3", "rollout shop"),
     ] {
-        let (is_planned, output) = plan(silent, typed);
+        let (is_planned, output) = plan(silent, command_line);
         assert!(
             !is_planned && output.contains("may be the only member of web"),
             "{output}"
         );
-        let (is_planned, output) = plan(silent, &format!("{typed} --anyway"));
+        let (is_planned, output) = plan(silent, &format!("{command_line} --anyway"));
         assert!(
             is_planned && output.contains("`--anyway` waives outage: "),
             "{output}"
         );
     }
     let down = flags("down", "node-1 node-2 node-3");
-    let (_, output) = rig.with(&down, || rig.run(rig.0.command("status shop")));
+    let (_, output) = rig.with_files(&down, || rig.run(rig.0.command("status shop")));
     assert!(
         output.contains("error: no host of shop answers"),
         "{output}"
@@ -376,13 +376,15 @@ fn what_does_not_answer_is_neither_serving_nor_down() {
 
 #[test]
 fn every_command_has_a_row_or_changes_no_cluster() {
-    let help = Fixture::empty().run("--help", 0).out;
+    let help = Fixture::empty().run("--help", 0).stdout;
     let listed = help.lines().take_while(|line| *line != "Options:");
     let commands = listed.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
     let rows = TABLE
         .iter()
-        .filter_map(|(typed, _)| typed.split(' ').next());
-    let known = rows.filter(|name| *name != APPLY).chain(OTHERS.split(' '));
+        .filter_map(|(command_line, _)| command_line.split(' ').next());
+    let known = rows
+        .filter(|name| *name != APPLY)
+        .chain(OTHER_COMMANDS.split(' '));
     assert_eq!(BTreeSet::from_iter(commands), BTreeSet::from_iter(known));
 }
 
@@ -399,7 +401,7 @@ fn an_upgrade_ends_with_each_leftover_and_its_command() {
     );
     assert!(rig.run(older).0);
     let left = "role anna has DELETE, which is not described\tpsql -c REVOKE\n";
-    let (is_done, output) = rig.with(&[("differences".to_owned(), left.to_owned())], || {
+    let (is_done, output) = rig.with_files(&[("differences".to_owned(), left.to_owned())], || {
         rig.run(rig.0.command("rollout shop --yes"))
     });
     assert!(is_done, "{output}");

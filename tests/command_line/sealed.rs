@@ -10,7 +10,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
-use crate::place::{End, Fixture};
+use crate::place::{CommandOutput, Fixture};
 
 const STORE: &str = "shop/.env";
 const COPY: &str = "shop/hosts/node-1/.env";
@@ -43,7 +43,7 @@ impl Laptop {
     }
 
     /// A repository that had plain secrets, and was converted.
-    fn first() -> Self {
+    fn first_clone() -> Self {
         let first = Self::with_key();
         let ignored = include_str!("../../xtask/lurus/template/gitignore");
         fs::write(first.path(".gitignore"), ignored).unwrap();
@@ -78,7 +78,7 @@ impl Laptop {
     }
 
     /// Adds a feature of `program.rs` to the description, with its secrets.
-    fn add(&self, feature: &str) -> End {
+    fn add_feature(&self, feature: &str) -> CommandOutput {
         self.ok(&format!(
             "echo {feature} >>features; xtask gen; xtask secrets shop --on hosts; commit"
         ))
@@ -94,11 +94,11 @@ impl Laptop {
     }
 
     fn value(&self, name: &str) -> String {
-        self.fixture.values(STORE)[name].clone()
+        self.fixture.env_values(STORE)[name].clone()
     }
 
     fn public_key(&self) -> String {
-        let key = self.ok("cut -d ' ' -f 1,2 ~/.ssh/id_ed25519.pub").out;
+        let key = self.ok("cut -d ' ' -f 1,2 ~/.ssh/id_ed25519.pub").stdout;
         key.trim().to_owned()
     }
 
@@ -108,7 +108,7 @@ impl Laptop {
 
     /// Runs a script, which ends with this code and prints no secret.
     #[track_caller]
-    fn run(&self, script: &str, code: i32) -> End {
+    fn run(&self, script: &str, code: i32) -> CommandOutput {
         let functions = format!(
             "PATH=~:$PATH; xtask() {{ FEATURES=$(cat features 2>/dev/null || true) '{}' --generated generated \"$@\"; }}; commit() {{ git add -A; git commit -qm change; }}",
             env!("CARGO_BIN_EXE_commands")
@@ -129,26 +129,26 @@ impl Laptop {
         shell
             .env("HOME", self.home.path())
             .current_dir(self.path(""));
-        let end = End::of(&mut shell, code)
-            .hides("PRIVATE KEY")
-            .hides("AGE-SECRET-KEY");
+        let end = CommandOutput::of(&mut shell, code)
+            .assert_not_printed("PRIVATE KEY")
+            .assert_not_printed("AGE-SECRET-KEY");
         let stored = self.fixture.path(STORE).exists();
         let values = match stored {
-            true => self.fixture.values(STORE),
+            true => self.fixture.env_values(STORE),
             false => BTreeMap::new(),
         };
         let values = values.values().filter(|value| !value.is_empty());
-        values.fold(end, |end, value| end.hides(value))
+        values.fold(end, |end, value| end.assert_not_printed(value))
     }
 
     #[track_caller]
-    fn ok(&self, script: &str) -> End {
+    fn ok(&self, script: &str) -> CommandOutput {
         self.run(script, 0)
     }
 
     /// A script that fails, and leaves all files as they are.
     #[track_caller]
-    fn refuses(&self, script: &str, code: i32) -> End {
+    fn assert_refuses(&self, script: &str, code: i32) -> CommandOutput {
         let all = || [self.files("generated"), self.files("secrets")];
         let (before, end) = (all(), self.run(script, code));
         assert!(before == all(), "`{script}` has written files");
@@ -170,11 +170,14 @@ impl Laptop {
     }
 
     #[track_caller]
-    fn deploys_the_same_as(&self, other: &Self) {
+    fn assert_deploys_same(&self, other: &Self) {
         let [own, others] = [self, other].map(|one| one.files("generated/shop/hosts"));
         assert!(own.keys().any(|path| path.ends_with("tls.key")));
         assert!(own == others, "hosts would get different files");
-        assert_eq!(self.fixture.values(STORE), other.fixture.values(STORE));
+        assert_eq!(
+            self.fixture.env_values(STORE),
+            other.fixture.env_values(STORE)
+        );
     }
 }
 
@@ -182,7 +185,7 @@ impl Laptop {
 fn without_sealed_secrets_a_pipeline_generates_none_by_accident() {
     let job = Laptop::empty();
     job.ok("xtask gen");
-    job.refuses("CI=true xtask rollout shop --yes", 1)
+    job.assert_refuses("CI=true xtask rollout shop --yes", 1)
         .assert_prints("lacks CACHE_PASSWORD")
         .assert_prints("`cargo xtask secrets seal shop`");
 }
@@ -190,25 +193,25 @@ fn without_sealed_secrets_a_pipeline_generates_none_by_accident() {
 #[test]
 #[ignore = "needs age"]
 fn a_new_reader_gets_the_same_files_and_git_gets_no_value() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     let second = first.colleague();
-    second.deploys_the_same_as(&first);
+    second.assert_deploys_same(&first);
     assert_eq!(second.token(), TOKEN);
     assert_eq!(second.fixture.mode(STORE), 0o600);
     assert_eq!(second.fixture.mode("shop/provided"), 0o700);
     first.ok("git log --patch");
-    let changed = first.ok("git show --name-only --format=").out;
+    let changed = first.ok("git show --name-only --format=").stdout;
     assert_eq!(changed.lines().count(), 4, "{changed}");
     second.ok("xtask secrets seal shop; xtask check");
-    assert_eq!(second.ok("git status --porcelain").out, "");
+    assert_eq!(second.ok("git status --porcelain").stdout, "");
 }
 
 #[test]
 #[ignore = "needs age"]
 fn a_key_comes_from_a_file_a_variable_or_a_command() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     let job = first.non_reader();
-    let key = job.ok("age-keygen -o ~/key; age-keygen -y ~/key").out;
+    let key = job.ok("age-keygen -o ~/key; age-keygen -y ~/key").stdout;
     first.ok(&format!(
         "xtask secrets add-reader shop pipeline {key}commit"
     ));
@@ -225,33 +228,33 @@ fn a_key_comes_from_a_file_a_variable_or_a_command() {
         job.ok(&format!(
             "git clean -fdxq; CI=true {source} xtask secrets shop --on hosts"
         ));
-        job.deploys_the_same_as(&first);
+        job.assert_deploys_same(&first);
     }
 }
 
 #[test]
 #[ignore = "needs age"]
 fn status_and_plans_write_nothing() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     first.ok("git clean -fdxq");
     first
-        .refuses("xtask status shop --on hosts", 2)
+        .assert_refuses("xtask status shop --on hosts", 2)
         .assert_prints("no route");
     first
-        .refuses("xtask rollout shop --plan", 1)
+        .assert_refuses("xtask rollout shop --plan", 1)
         .assert_prints("no route");
     first
-        .refuses("xtask secrets rotate shop --on hosts --plan", 1)
+        .assert_refuses("xtask secrets rotate shop --on hosts --plan", 1)
         .assert_prints("no route");
     first
-        .refuses("xtask rollout shop --plan plan.sh", 1)
+        .assert_refuses("xtask rollout shop --plan plan.sh", 1)
         .assert_prints("`cargo xtask secrets shop --on hosts`");
 }
 
 #[test]
 #[ignore = "needs age"]
 fn a_colleague_knows_which_value_is_deployed() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     let second = first.colleague();
     let deployed = first.fixture.read(COPY);
     first
@@ -259,26 +262,26 @@ fn a_colleague_knows_which_value_is_deployed() {
         .assert_prints("`cargo xtask secrets rotate shop CACHE_PASSWORD --on hosts`");
     second.ok("git pull -q; git clean -fdxq; xtask secrets seal shop");
     assert_eq!(second.fixture.read(COPY), deployed);
-    second.deploys_the_same_as(&first);
+    second.assert_deploys_same(&first);
 
     first.ok("xtask secrets shop --on hosts --allow-danger; commit");
     second.ok("git pull -q; xtask secrets shop --on hosts");
     assert!(second.fixture.read(COPY).contains("sixteen-characters"));
-    second.deploys_the_same_as(&first);
+    second.assert_deploys_same(&first);
 }
 
 #[test]
 #[ignore = "needs age"]
 fn no_value_is_lost_to_a_deletion_a_reset_or_a_conflict() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     let second = first.colleague();
     second
         .ok("rm generated/shop/.env; xtask secrets shop --on hosts")
         .assert_prints("restored:");
-    second.deploys_the_same_as(&first);
+    second.assert_deploys_same(&first);
     second.ok("echo value-1 | xtask secrets set shop MAIL_TOKEN; git reset -q --hard");
     second
-        .refuses("xtask secrets shop", 1)
+        .assert_refuses("xtask secrets shop", 1)
         .assert_prints("lacks this clone's version of MAIL_TOKEN");
     second
         .ok("xtask secrets seal shop --theirs; grep -rq value-1 generated/shop/provided/backup.d");
@@ -295,7 +298,7 @@ fn no_value_is_lost_to_a_deletion_a_reset_or_a_conflict() {
         second.fixture.write(STORE, &edited);
         second.ok("git pull -q");
         second
-            .refuses("xtask secrets shop", 1)
+            .assert_refuses("xtask secrets shop", 1)
             .assert_prints("have changed MAIL_TOKEN")
             .assert_prints(option);
         second.ok(&format!(
@@ -309,7 +312,7 @@ fn no_value_is_lost_to_a_deletion_a_reset_or_a_conflict() {
 #[test]
 #[ignore = "needs age"]
 fn a_removed_reader_opens_nothing_new() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     let second = first.colleague();
     second.ok("age -d -i ~/.ssh/id_ed25519 secrets/shop/cluster-key.age | grep ^AGE- >~/kept");
     let opened = "find secrets -name '*.age' -exec age -d -i ~/kept -i ~/.ssh/id_ed25519 -o ~/out {} ';' -print";
@@ -324,21 +327,21 @@ fn a_removed_reader_opens_nothing_new() {
         .assert_prints("`cargo xtask secrets set shop MAIL_TOKEN`")
         .assert_prints("cannot rotate these:\n  DATA_KEY");
     second.ok("git pull -q");
-    assert_eq!(second.ok(opened).out, "");
+    assert_eq!(second.ok(opened).stdout, "");
     second
-        .refuses("xtask rollout shop", 1)
+        .assert_refuses("xtask rollout shop", 1)
         .assert_prints("ask a reader (first)");
     first.ok("git clean -fdxq; xtask secrets shop --on hosts");
-    first.deploys_the_same_as(&second);
+    first.assert_deploys_same(&second);
 }
 
 #[test]
 #[ignore = "needs age"]
 fn a_renamed_cluster_keeps_its_secrets() {
-    let first = Laptop::first();
-    let values = first.fixture.values(STORE);
+    let first = Laptop::first_clone();
+    let values = first.fixture.env_values(STORE);
     first.ok("git clean -fdxq; TEAM=store; xtask gen; xtask secrets store --on hosts; xtask check");
-    assert_eq!(first.fixture.values("store/.env"), values);
+    assert_eq!(first.fixture.env_values("store/.env"), values);
 }
 
 /// The archive has a repository of that release after a reader was removed and `MAIL_TOKEN` was set again, with its working copy and its key.
@@ -350,7 +353,7 @@ fn what_release_0_3_has_sealed_opens_without_loss() {
     let state = |clone: &Laptop| {
         let mut files = clone.files("generated/shop/provided/tls.d");
         files.retain(|path, _| !path.ends_with("examined.txt"));
-        (clone.fixture.values(STORE), files)
+        (clone.fixture.env_values(STORE), files)
     };
     let before = state(&first);
     assert_eq!((before.0.len(), before.1.len()), (3, 5));
@@ -365,12 +368,12 @@ fn what_release_0_3_has_sealed_opens_without_loss() {
     ));
     second.run("CI=true xtask rollout shop --yes", 1);
     assert!(state(&second) == before);
-    assert_eq!(second.ok("git status --porcelain").out, "");
+    assert_eq!(second.ok("git status --porcelain").stdout, "");
     second.ok("xtask secrets seal shop; git diff --exit-code -- '*.age'");
 
     first
         .ok("xtask secrets seal shop; commit; xtask check")
-        .hides("warning: secrets/");
+        .assert_not_printed("warning: secrets/");
     for clone in [&first, &second] {
         assert!(state(clone) == before);
         assert!(
@@ -391,11 +394,13 @@ fn what_release_0_4_has_sealed_opens_and_keeps_its_lineage() {
     let state = || {
         let mut files = first.files("generated/shop/provided/tls.d");
         files.retain(|path, _| path.ends_with("ca.key") || path.ends_with("ca.crt"));
-        (first.fixture.values(STORE), files)
+        (first.fixture.env_values(STORE), files)
     };
     let before = state();
     assert_eq!((before.0.len(), before.1.len()), (3, 3));
-    first.ok("xtask check").hides("warning: secrets/");
+    first
+        .ok("xtask check")
+        .assert_not_printed("warning: secrets/");
     first.ok("git clean -fdxq; xtask secrets shop --on hosts; xtask secrets seal shop");
     assert!(state() == before);
     // Only a member's certificate may be due for renewal by now.

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use crate::conventions::rows;
-use crate::place::{CONFIG, End, Fixture};
+use crate::place::{CONFIG, CommandOutput, Fixture};
 
 pub(crate) const STORE: &str = "minimal/.env";
 const LOCAL: &str = "minimal/local/.env";
@@ -15,11 +15,11 @@ const HOST: &str = "minimal/hosts/node-2/.env";
 
 #[test]
 fn secrets_are_made_once() {
-    let place = Fixture::fresh();
-    let end = place
+    let fixture = Fixture::fresh();
+    let end = fixture
         .run("secrets minimal", 0)
         .assert_prints(" 0 already there\n");
-    let values = place.values(STORE);
+    let values = fixture.env_values(STORE);
     assert!(values.len() > 3);
     for (name, value) in &values {
         assert!(value.len() >= 32, "{name} is short");
@@ -27,32 +27,34 @@ fn secrets_are_made_once() {
             value.bytes().all(|byte| byte.is_ascii_alphanumeric()),
             "{name} is odd"
         );
-        assert!(!end.output.contains(value), "{name} was printed");
+        assert!(!end.combined.contains(value), "{name} was printed");
     }
     for path in [STORE, OWN, LOCAL, HOST] {
-        assert_eq!(place.mode(path), 0o600, "{path}");
+        assert_eq!(fixture.mode(path), 0o600, "{path}");
     }
-    assert_eq!(place.values(LOCAL), place.values(OWN));
-    for (name, value) in place.values(LOCAL) {
+    assert_eq!(fixture.env_values(LOCAL), fixture.env_values(OWN));
+    for (name, value) in fixture.env_values(LOCAL) {
         assert_ne!(values.get(&name), Some(&value), "{name}");
     }
-    let store = place.read(STORE);
-    place
+    let store = fixture.read(STORE);
+    fixture
         .run("secrets minimal", 0)
         .assert_prints(" 0 created, ");
-    assert_eq!(place.read(STORE), store);
+    assert_eq!(fixture.read(STORE), store);
     // Neither gen nor a check minds them.
-    place.write(CONFIG, "edited");
-    place.run("gen", 0);
-    place.run("gen --check", 0);
-    assert_eq!(place.read(STORE), store);
-    assert_eq!(place.mode(STORE), 0o600);
+    fixture.write(CONFIG, "edited");
+    fixture.run("gen", 0);
+    fixture.run("gen --check", 0);
+    assert_eq!(fixture.read(STORE), store);
+    assert_eq!(fixture.mode(STORE), 0o600);
 }
 
 #[test]
 fn the_list_shows_states_and_no_value() {
-    let place = Fixture::empty();
-    let run = |typed: &str, code| End::of(place.command(typed).env("TEAM", "shop"), code);
+    let fixture = Fixture::empty();
+    let run = |command_line: &str, code| {
+        CommandOutput::of(fixture.command(command_line).env("TEAM", "shop"), code)
+    };
     let state = |target: &str, name: &str| {
         let rows = rows(&run(
             &format!("secrets list shop --on {target} --message-format json"),
@@ -61,41 +63,41 @@ fn the_list_shows_states_and_no_value() {
         rows.iter().find(|row| row["name"] == name).expect(name)["state"].clone()
     };
     run("secrets list shop", 0).assert_prints("`cargo xtask secrets shop --on hosts` creates");
-    assert!(!place.dir().exists());
+    assert!(!fixture.dir().exists());
 
     let store = "DATA_KEY=hunter2\nMAIL_TOKEN=\nCACHE_PASSWORD=hunter3\n\
         # Old value, needed until `cargo xtask secrets rotate shop --on hosts` has ended: CACHE_PASSWORD=hunter4\n";
-    place.write("shop/.env", store);
+    fixture.write("shop/.env", store);
     assert_eq!(state("hosts", "DATA_KEY"), "set");
     assert_eq!(state("hosts", "MAIL_TOKEN"), "missing");
     assert_eq!(state("hosts", "CACHE_PASSWORD"), "rotating");
     assert_eq!(state("local", "DATA_KEY"), "missing");
     run("secrets list shop", 0)
         .assert_prints("third-party")
-        .hides("hunter");
-    run("secrets list shop --message-format json", 0).hides("hunter");
-    assert_eq!(place.read("shop/.env"), store);
+        .assert_not_printed("hunter");
+    run("secrets list shop --message-format json", 0).assert_not_printed("hunter");
+    assert_eq!(fixture.read("shop/.env"), store);
 
-    place.write("shop/.env", "export DATA_KEY=hunter2\n");
+    fixture.write("shop/.env", "export DATA_KEY=hunter2\n");
     run("secrets list shop", 1)
         .assert_prints("line 1")
-        .hides("hunter");
+        .assert_not_printed("hunter");
 }
 
 #[test]
 fn no_file_that_git_would_add_has_the_value_of_a_secret() {
-    let place = Fixture::fresh();
-    place.run("secrets minimal", 0);
-    place.run("gen", 0);
+    let fixture = Fixture::fresh();
+    fixture.run("secrets minimal", 0);
+    fixture.run("gen", 0);
     let git = || {
         let mut git = Command::new("git");
-        git.current_dir(place.root.path());
+        git.current_dir(fixture.root.path());
         git
     };
-    End::of(git().arg("init"), 0);
+    CommandOutput::of(git().arg("init"), 0);
     let ignored = include_str!("../../xtask/lurus/template/gitignore");
-    fs::write(place.root.path().join(".gitignore"), ignored).unwrap();
-    let values = [STORE, OWN].map(|store| place.values(store));
+    fs::write(fixture.root.path().join(".gitignore"), ignored).unwrap();
+    let values = [STORE, OWN].map(|store| fixture.env_values(store));
     let search = |ignored: &str, code| {
         let mut git = git();
         git.args([
@@ -106,7 +108,7 @@ fn no_file_that_git_would_add_has_the_value_of_a_secret() {
             "--fixed-strings",
         ]);
         git.args(values.iter().flatten().flat_map(|(_, value)| ["-e", value]));
-        End::of(&mut git, code)
+        CommandOutput::of(&mut git, code)
     };
     search("--no-exclude-standard", 0).assert_prints(HOST);
     search("--exclude-standard", 1);
@@ -114,8 +116,8 @@ fn no_file_that_git_would_add_has_the_value_of_a_secret() {
 
 #[test]
 fn a_clone_asks_known_hosts_before_it_creates_secrets() {
-    let place = Fixture::with("nats local");
-    let tools = place.root.path().join("tools");
+    let fixture = Fixture::with_parts("nats local");
+    let tools = fixture.root.path().join("tools");
     fs::create_dir(&tools).unwrap();
     let ssh = "case $* in *' -G '*) echo userknownhostsfile known ;; *) echo timed out >&2; exit 255 ;; esac";
     for (name, script) in [("ssh", ssh), ("ssh-keygen", "true")] {
@@ -123,28 +125,30 @@ fn a_clone_asks_known_hosts_before_it_creates_secrets() {
         fs::set_permissions(tools.join(name), fs::Permissions::from_mode(0o755)).unwrap();
     }
     let path = format!("{}:{}", tools.display(), std::env::var("PATH").unwrap());
-    let run = |typed: &str, code| End::of(place.command(typed).env("PATH", &path), code);
+    let run = |command_line: &str, code| {
+        CommandOutput::of(fixture.command(command_line).env("PATH", &path), code)
+    };
     run("secrets minimal", 1).assert_prints("node-1: timed out");
     run("secrets fetch minimal", 1).assert_prints("nothing was fetched");
     run("secrets fetch", 2).assert_prints("`cargo xtask secrets fetch CLUSTER`");
     run("secrets minimal fetch", 2).assert_prints("`cargo xtask secrets fetch minimal`");
-    assert!(!place.path(STORE).exists());
+    assert!(!fixture.path(STORE).exists());
     run("secrets minimal --ignore-unreachable", 0);
     run("secrets minimal", 0).assert_prints(" 0 created, ");
 }
 
 #[test]
 fn every_variable_of_a_compose_file_has_a_value_beside_it() {
-    let place = Fixture::fresh();
-    place.run("secrets minimal", 0);
+    let fixture = Fixture::fresh();
+    fixture.run("secrets minimal", 0);
     let mut asked = 0;
     for folder in [
         "minimal/local",
         "minimal/hosts/node-1",
         "minimal/hosts/node-3",
     ] {
-        let values = place.values(&format!("{folder}/.env"));
-        for entry in fs::read_dir(place.path(folder)).unwrap() {
+        let values = fixture.env_values(&format!("{folder}/.env"));
+        for entry in fs::read_dir(fixture.path(folder)).unwrap() {
             let path = entry.unwrap().path();
             if path.extension().is_some_and(|extension| extension == "yml") {
                 let text = fs::read_to_string(&path).unwrap();
@@ -162,65 +166,65 @@ fn every_variable_of_a_compose_file_has_a_value_beside_it() {
 
 #[test]
 fn a_value_of_ones_own_is_kept_and_reaches_the_copies() {
-    let place = Fixture::empty_with("nats k3s");
-    let own = "my.own_value~16-chars";
-    place.write(STORE, &format!("# mine\nNATS_APP_PASSWORD={own}"));
-    fs::set_permissions(place.path(STORE), fs::Permissions::from_mode(0o644)).unwrap();
-    place
+    let fixture = Fixture::empty_with("nats k3s");
+    let custom_value = "my.own_value~16-chars";
+    fixture.write(STORE, &format!("# mine\nNATS_APP_PASSWORD={custom_value}"));
+    fs::set_permissions(fixture.path(STORE), fs::Permissions::from_mode(0o644)).unwrap();
+    fixture
         .run("secrets minimal", 0)
         .assert_prints(" 1 already there\n")
-        .hides(own);
-    let line = format!("NATS_APP_PASSWORD={own}\n");
-    let text = place.read(STORE);
+        .assert_not_printed(custom_value);
+    let line = format!("NATS_APP_PASSWORD={custom_value}\n");
+    let text = fixture.read(STORE);
     assert!(text.starts_with(&format!("# mine\n{line}")));
     for path in [STORE, K3S] {
-        assert_eq!(place.values(path)["NATS_APP_PASSWORD"], own);
-        assert_eq!(place.mode(path), 0o600);
+        assert_eq!(fixture.env_values(path)["NATS_APP_PASSWORD"], custom_value);
+        assert_eq!(fixture.mode(path), 0o600);
     }
     // A rotation: the line is deleted, the others stay.
-    let before = place.values(STORE);
-    place.write(STORE, &text.replace(&line, ""));
-    fs::set_permissions(place.path(STORE), fs::Permissions::from_mode(0o640)).unwrap();
-    place
+    let before = fixture.env_values(STORE);
+    fixture.write(STORE, &text.replace(&line, ""));
+    fs::set_permissions(fixture.path(STORE), fs::Permissions::from_mode(0o640)).unwrap();
+    fixture
         .run("secrets minimal --allow-danger", 0)
         .assert_prints(" 1 created, ");
-    let mut after = place.values(STORE);
-    assert_ne!(after["NATS_APP_PASSWORD"], own);
+    let mut after = fixture.env_values(STORE);
+    assert_ne!(after["NATS_APP_PASSWORD"], custom_value);
     assert_eq!(
-        place.values(K3S)["NATS_APP_PASSWORD"],
+        fixture.env_values(K3S)["NATS_APP_PASSWORD"],
         after["NATS_APP_PASSWORD"]
     );
-    after.insert("NATS_APP_PASSWORD".into(), own.into());
+    after.insert("NATS_APP_PASSWORD".into(), custom_value.into());
     assert_eq!(after, before);
-    assert_eq!(place.mode(STORE), 0o600);
+    assert_eq!(fixture.mode(STORE), 0o600);
 }
 
 #[test]
 fn a_password_that_data_stores_is_not_changed_unasked() {
     const NAME: &str = "PG_SUPERUSER_PASSWORD";
-    let place = Fixture::with("pg local");
-    place.run("secrets minimal", 0);
-    let before = place.read(STORE);
-    let old = place.values(STORE)[NAME].clone();
+    let fixture = Fixture::with_parts("pg local");
+    fixture.run("secrets minimal", 0);
+    let before = fixture.read(STORE);
+    let old = fixture.env_values(STORE)[NAME].clone();
     let new = "another-password-of-mine";
     let changed = before.replace(&old, new);
-    place.write(STORE, &changed);
-    place
+    fixture.write(STORE, &changed);
+    fixture
         .run("secrets minimal", 1)
         .assert_prints(&format!("\n  {NAME}: another value is in "))
         .assert_prints("minimal/hosts/node-1/.env\n")
         .assert_prints("minimal/.env and run the command again\n")
         .assert_prints("run `cargo xtask secrets minimal --allow-danger`; ")
-        .hides(&old)
-        .hides(new);
-    assert_eq!(place.values(HOST)[NAME], old);
-    place.write(STORE, &before);
-    place.run("secrets minimal", 0);
+        .assert_not_printed(&old)
+        .assert_not_printed(new);
+    assert_eq!(fixture.env_values(HOST)[NAME], old);
+    fixture.write(STORE, &before);
+    fixture.run("secrets minimal", 0);
 
     // Without the file, every secret would get a new value. Programs read the others at each start.
-    fs::remove_file(place.path(STORE)).unwrap();
-    let end = place.run("secrets minimal", 1);
-    let lines = end.output.lines();
+    fs::remove_file(fixture.path(STORE)).unwrap();
+    let end = fixture.run("secrets minimal", 1);
+    let lines = end.combined.lines();
     let named = lines.filter_map(|line| line.split_once(": another value is in "));
     let named: Vec<&str> = named.map(|(name, _)| name.trim()).collect();
     let stored = ["APP", "MONITOR", "REPLICATION", "REWIND", "SUPERUSER"];
@@ -228,23 +232,23 @@ fn a_password_that_data_stores_is_not_changed_unasked() {
         let name = format!("PG_{role}_PASSWORD");
         assert!(named.contains(&name.as_str()), "{named:?}");
     }
-    assert!(!place.path(STORE).exists());
+    assert!(!fixture.path(STORE).exists());
 
-    place.write(STORE, &changed);
-    place.run("secrets minimal --allow-danger", 0);
-    assert_eq!(place.values(HOST)[NAME], new);
-    place.run("secrets minimal", 0);
+    fixture.write(STORE, &changed);
+    fixture.run("secrets minimal --allow-danger", 0);
+    assert_eq!(fixture.env_values(HOST)[NAME], new);
+    fixture.run("secrets minimal", 0);
 }
 
 #[test]
 fn a_mode_that_is_too_wide_is_narrowed() {
-    let place = Fixture::with("nats local");
-    place.run("secrets minimal", 0);
+    let fixture = Fixture::with_parts("nats local");
+    fixture.run("secrets minimal", 0);
     for path in [STORE, HOST] {
-        fs::set_permissions(place.path(path), fs::Permissions::from_mode(0o666)).unwrap();
+        fs::set_permissions(fixture.path(path), fs::Permissions::from_mode(0o666)).unwrap();
     }
-    place.run("secrets minimal", 0);
-    assert_eq!((place.mode(STORE), place.mode(HOST)), (0o600, 0o600));
+    fixture.run("secrets minimal", 0);
+    assert_eq!((fixture.mode(STORE), fixture.mode(HOST)), (0o600, 0o600));
 }
 
 #[test]
@@ -259,16 +263,16 @@ fn a_bad_value_is_refused_and_not_printed() {
         ("hunter2-hunter2-hünter2", "has a character other than"),
         ("hunter2-hunter2-hunter2 ", "has a character other than"),
     ] {
-        let place = Fixture::empty_with("nats local");
+        let fixture = Fixture::empty_with("nats local");
         let text = format!("\nNATS_APP_PASSWORD={value}\n");
-        place.write(STORE, &text);
-        place
+        fixture.write(STORE, &text);
+        fixture
             .run("secrets minimal", 1)
             .assert_prints("line 2: the value of NATS_APP_PASSWORD ")
             .assert_prints(why)
-            .hides("hunter2");
-        assert_eq!(place.read(STORE), text);
-        assert!(!place.path(LOCAL).exists());
+            .assert_not_printed("hunter2");
+        assert_eq!(fixture.read(STORE), text);
+        assert!(!fixture.path(LOCAL).exists());
     }
 }
 
@@ -276,39 +280,39 @@ fn a_bad_value_is_refused_and_not_printed() {
 fn a_store_that_is_not_utf_8_is_named_with_what_to_do() {
     // As editors on Windows save it: in a code page, and in UTF-16.
     for (text, line) in [(&b"# mine\nHOOK=caf\xe9\n"[..], 2), (b"\xff\xfeH\0=\0", 1)] {
-        let place = Fixture::with("nats local");
-        fs::write(place.path(STORE), text).unwrap();
-        place
+        let fixture = Fixture::with_parts("nats local");
+        fs::write(fixture.path(STORE), text).unwrap();
+        fixture
             .run("secrets minimal", 1)
             .assert_prints(&format!("error: line {line} of "))
             .assert_prints("minimal/.env is not UTF-8: save the file as UTF-8\n");
-        assert_eq!(fs::read(place.path(STORE)).unwrap(), text);
+        assert_eq!(fs::read(fixture.path(STORE)).unwrap(), text);
     }
 }
 
 #[test]
 fn an_undeclared_secret_is_named_and_kept() {
-    let place = Fixture::with("nats local");
-    place.write(STORE, "OLD_PASSWORD=hunter2\n");
-    place
+    let fixture = Fixture::with_parts("nats local");
+    fixture.write(STORE, "OLD_PASSWORD=hunter2\n");
+    fixture
         .run("secrets minimal", 0)
         .assert_prints("has a value for OLD_PASSWORD")
-        .hides("hunter2");
-    assert_eq!(place.values(STORE)["OLD_PASSWORD"], "hunter2");
-    assert!(!place.values(LOCAL).contains_key("OLD_PASSWORD"));
-    place.write("minimal/hosts/node-9/.env", "A=b\n");
-    place
+        .assert_not_printed("hunter2");
+    assert_eq!(fixture.env_values(STORE)["OLD_PASSWORD"], "hunter2");
+    assert!(!fixture.env_values(LOCAL).contains_key("OLD_PASSWORD"));
+    fixture.write("minimal/hosts/node-9/.env", "A=b\n");
+    fixture
         .run("secrets minimal", 0)
         .assert_prints("hosts/node-9/.env has secrets of a host");
-    assert_eq!(place.read("minimal/hosts/node-9/.env"), "A=b\n");
+    assert_eq!(fixture.read("minimal/hosts/node-9/.env"), "A=b\n");
 }
 
 #[test]
 fn runs_at_once_make_one_value() {
-    let place = Fixture::with("nats local");
+    let fixture = Fixture::with_parts("nats local");
     let children: Vec<_> = (0..4)
         .map(|_| {
-            let mut command = place.command("secrets minimal");
+            let mut command = fixture.command("secrets minimal");
             command
                 .stdout(std::process::Stdio::null())
                 .stderr(std::process::Stdio::null())
@@ -319,8 +323,8 @@ fn runs_at_once_make_one_value() {
     for mut child in children {
         assert!(child.wait().unwrap().success());
     }
-    assert_eq!(place.values(LOCAL), place.values(OWN));
-    let names = place.read(STORE);
+    assert_eq!(fixture.env_values(LOCAL), fixture.env_values(OWN));
+    let names = fixture.read(STORE);
     assert_eq!(names.matches("NATS_APP_PASSWORD=").count(), 1);
 }
 
@@ -341,10 +345,10 @@ esac
 #[test]
 fn a_secret_changes_on_kubernetes_in_the_order_of_its_steps() {
     const NAME: &str = "NATS_ROUTE_PASSWORD";
-    let place = Fixture::with("nats k3s");
-    place.run("secrets minimal", 0);
-    let old = place.values(STORE)[NAME].clone();
-    let tools = place.root.path().join("tools");
+    let fixture = Fixture::with_parts("nats k3s");
+    fixture.run("secrets minimal", 0);
+    let old = fixture.env_values(STORE)[NAME].clone();
+    let tools = fixture.root.path().join("tools");
     fs::create_dir(&tools).unwrap();
     let rotate = |kubectl: &str, code: i32| {
         // Members settle at once.
@@ -357,51 +361,54 @@ fn a_secret_changes_on_kubernetes_in_the_order_of_its_steps() {
             fs::set_permissions(tools.join(tool), fs::Permissions::from_mode(0o755)).unwrap();
         }
         let others = std::env::var("PATH").unwrap();
-        let mut rotate = place.command(&format!("secrets rotate minimal {NAME} --on k3s --yes"));
+        let mut rotate = fixture.command(&format!("secrets rotate minimal {NAME} --on k3s --yes"));
         rotate.env("PATH", format!("{}:{others}", tools.display()));
-        End::of(&mut rotate, code)
+        CommandOutput::of(&mut rotate, code)
     };
     rotate(&KUBECTL.replace("Replicas\": 3", "Replicas\": 2"), 1)
         .assert_prints("2 of 3 nats members are ready");
     rotate(&KUBECTL.replace("exit 0", "exit 1"), 1)
         .assert_prints("Kubernetes does not have the current secrets");
-    assert_eq!(place.values(STORE)[NAME], old);
+    assert_eq!(fixture.env_values(STORE)[NAME], old);
 
     rotate(KUBECTL, 0)
         .assert_prints("minimal on k3s")
         .assert_prints("changed: NATS_ROUTE_PASSWORD\n");
-    let new = place.values(STORE)[NAME].clone();
-    assert_eq!(place.values("minimal/k3s/.env")[NAME], new);
-    assert_eq!(place.values(HOST)[NAME], old);
+    let new = fixture.env_values(STORE)[NAME].clone();
+    assert_eq!(fixture.env_values("minimal/k3s/.env")[NAME], new);
+    assert_eq!(fixture.env_values(HOST)[NAME], old);
     let members = ["nats-1", "nats-2", "nats-3"];
-    let told =
+    let exec_commands =
         members.map(|member| format!("exec -i {member} -- sh /etc/nats/route.sh: {new} {old}\n"));
-    let begun = members.map(|member| format!("delete --timeout=10m pod {member}\n"));
+    let delete_commands = members.map(|member| format!("delete --timeout=10m pod {member}\n"));
     let log = fs::read_to_string(tools.join("kubectl.log")).unwrap();
-    assert_eq!(log, told.concat() + "apply -f -\n" + &begun.concat());
+    assert_eq!(
+        log,
+        exec_commands.concat() + "apply -f -\n" + &delete_commands.concat()
+    );
 }
 
 #[test]
 fn local_alone_needs_no_production_secrets() {
-    let place = Fixture::fresh();
-    place.run("secrets minimal --on local", 0);
-    assert!(place.values(LOCAL).len() > 3);
-    assert!(!place.path(STORE).exists() && !place.path(HOST).exists());
+    let fixture = Fixture::fresh();
+    fixture.run("secrets minimal --on local", 0);
+    assert!(fixture.env_values(LOCAL).len() > 3);
+    assert!(!fixture.path(STORE).exists() && !fixture.path(HOST).exists());
 }
 
 #[test]
 fn rotate_and_fetch_have_their_own_help() {
-    let place = Fixture::empty();
-    place
+    let fixture = Fixture::empty();
+    fixture
         .run("secrets rotate --help", 0)
         .assert_prints("--ca")
-        .hides("authority")
-        .hides("--allow-danger");
-    place
+        .assert_not_printed("authority")
+        .assert_not_printed("--allow-danger");
+    fixture
         .run("secrets fetch --help", 0)
         .assert_prints("--ignore-unreachable")
-        .hides("--certificates");
-    place
+        .assert_not_printed("--certificates");
+    fixture
         .run("secrets rotate", 2)
         .assert_prints("`cargo xtask secrets rotate CLUSTER`");
 }
@@ -419,13 +426,13 @@ fn second_clone(first: &Fixture) -> Fixture {
     second
 }
 
-fn pull(place: &Fixture) {
-    place.git(&["pull", "--quiet", "origin", "HEAD"]);
+fn pull(fixture: &Fixture) {
+    fixture.git(&["pull", "--quiet", "origin", "HEAD"]);
 }
 
 #[test]
 fn a_second_clone_replaces_no_secret_unasked() {
-    let first = Fixture::with("nats k3s");
+    let first = Fixture::with_parts("nats k3s");
     first
         .run("secrets minimal", 0)
         .assert_prints("secrets/minimal.fingerprint");
@@ -435,8 +442,8 @@ fn a_second_clone_replaces_no_secret_unasked() {
             second
                 .run(command, 1)
                 .assert_prints("has passwords that this clone lacks")
-                .hides("--allow-danger")
-                .hides("kind: Secret");
+                .assert_not_printed("--allow-danger")
+                .assert_not_printed("kind: Secret");
         }
     };
     let both = ["secrets minimal", "secrets minimal --yaml"];
@@ -448,10 +455,10 @@ fn a_second_clone_replaces_no_secret_unasked() {
     second
         .run("secrets minimal", 0)
         .assert_prints(" 0 created")
-        .hides(".fingerprint");
+        .assert_not_printed(".fingerprint");
 
     // Its copy is outdated once the first clone has changed a password.
-    let old = &first.values(STORE)["NATS_APP_PASSWORD"];
+    let old = &first.env_values(STORE)["NATS_APP_PASSWORD"];
     first.write(STORE, &first.read(STORE).replace(old, "sixteen-characters"));
     first.run("secrets minimal --allow-danger", 0);
     first.commit();
@@ -476,7 +483,7 @@ fn a_second_clone_replaces_no_secret_unasked() {
 
 #[test]
 fn a_cluster_on_kubernetes_without_a_fingerprint_gets_no_new_secrets() {
-    let first = Fixture::with("nats k3s");
+    let first = Fixture::with_parts("nats k3s");
     first.run("secrets minimal", 0);
     // As release 0.6.0 left it.
     for folder in [
@@ -501,36 +508,36 @@ fn a_cluster_on_kubernetes_without_a_fingerprint_gets_no_new_secrets() {
 
 #[test]
 fn the_secrets_for_kubernetes_are_not_printed_while_they_lack_a_value() {
-    let place = Fixture::with("nats k3s");
-    place.run("secrets minimal", 0);
+    let fixture = Fixture::with_parts("nats k3s");
+    fixture.run("secrets minimal", 0);
     let copy = "minimal/k3s/.env";
-    let text = place.read(copy);
-    place.write(copy, &text.replace("NATS_ROUTE_PASSWORD=", "FORMER="));
-    place
+    let text = fixture.read(copy);
+    fixture.write(copy, &text.replace("NATS_ROUTE_PASSWORD=", "FORMER="));
+    fixture
         .run("secrets minimal --yaml", 1)
         .assert_prints("value of NATS_ROUTE_PASSWORD: first run `cargo xtask secrets minimal`")
-        .hides("kind: Secret");
-    place.run("secrets minimal", 0);
-    assert_eq!(place.read(copy), text);
+        .assert_not_printed("kind: Secret");
+    fixture.run("secrets minimal", 0);
+    assert_eq!(fixture.read(copy), text);
 }
 
 #[test]
 fn the_comment_names_the_secrets_that_kubernetes_lacks() {
     let title = "Kubernetes needs new Secrets";
-    let place = Fixture::with("nats k3s");
+    let fixture = Fixture::with_parts("nats k3s");
     let manifest = "minimal/k3s/groups/nats.yaml";
-    let text = place.read(manifest);
-    place.write(manifest, &text.replace("NATS_ROUTE_PASSWORD", "FORMER"));
+    let text = fixture.read(manifest);
+    fixture.write(manifest, &text.replace("NATS_ROUTE_PASSWORD", "FORMER"));
     let comment = || {
-        let output = place.command("diff --markdown").output().unwrap();
+        let output = fixture.command("diff --markdown").output().unwrap();
         String::from_utf8(output.stdout).unwrap()
     };
-    let said = comment();
+    let comment_text = comment();
     assert!(
-        said.contains(title) && said.contains("secrets minimal --yaml"),
-        "{said}"
+        comment_text.contains(title) && comment_text.contains("secrets minimal --yaml"),
+        "{comment_text}"
     );
     // Another workload has read it before.
-    place.write("minimal/k3s/network.yaml", &text);
+    fixture.write("minimal/k3s/network.yaml", &text);
     assert!(!comment().contains(title));
 }

@@ -3,19 +3,19 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 
-use crate::place::{End, Fixture};
+use crate::place::{CommandOutput, Fixture};
 
 #[track_caller]
 fn check(docker: &str, code: i32, expected: &str) {
-    let place = Fixture::with("clickhouse small");
-    let tools = place.root.path().join("tools");
+    let fixture = Fixture::with_parts("clickhouse small");
+    let tools = fixture.root.path().join("tools");
     fs::create_dir(&tools).unwrap();
     fs::write(tools.join("docker"), format!("#!/bin/sh\n{docker}\n")).unwrap();
     fs::set_permissions(tools.join("docker"), Permissions::from_mode(0o755)).unwrap();
     let others = std::env::var("PATH").unwrap();
-    let mut status = place.command("status small --on local");
+    let mut status = fixture.command("status small --on local");
     status.env("PATH", format!("{}:{others}", tools.display()));
-    End::of(&mut status, code)
+    CommandOutput::of(&mut status, code)
         .assert_prints("target: small on local (Docker on this machine)\n")
         .assert_prints(expected);
 }

@@ -8,7 +8,7 @@ use lurus_spec::Compiled;
 use lurus_spec::check::check;
 use lurus_spec::component::monitoring::Alert;
 use lurus_spec::literal::Image;
-use lurus_spec::migrations::alerts::renamed;
+use lurus_spec::migrations::alerts::current_alert_name;
 use lurus_spec::model::RuleFile;
 use lurus_spec::prelude::*;
 use lurus_spec::product::BUILT_IN;
@@ -30,7 +30,7 @@ fn on_nodes(name: &str) -> Cluster {
 }
 
 /// Components that no cluster of this repository has.
-fn others() -> Cluster {
+fn other_components() -> Cluster {
     let mut cluster = on_nodes("others");
     let cache = cluster.add(Redis::new("cache").on([NODES[0]]));
     let backups = Backups::new("backups").on([NODES[1]]).of(&cache);
@@ -44,7 +44,7 @@ fn others() -> Cluster {
     cluster
 }
 
-/// PostgreSQL with worker groups, which uses the ports of the one in [`others`].
+/// PostgreSQL with worker groups, which uses the ports of the one in [`other_components`].
 fn sharded() -> Cluster {
     let mut cluster = on_nodes("sharded");
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
@@ -54,7 +54,7 @@ fn sharded() -> Cluster {
 
 fn clusters() -> Vec<Cluster> {
     let mut clusters = sample::clusters();
-    clusters.extend([others(), sharded()]);
+    clusters.extend([other_components(), sharded()]);
     clusters
 }
 
@@ -78,8 +78,14 @@ fn every_alert_has_a_case_that_fires_it_and_one_that_does_not() {
     let alerts = alerts();
     assert!(alerts.len() > 150, "only {} alerts", alerts.len());
     for (of, alert) in alerts {
-        let fires = alert.proofs.iter().any(|proof| !proof.fires.is_empty());
-        let silent = alert.proofs.iter().any(|proof| proof.fires.is_empty());
+        let fires = alert
+            .tests
+            .iter()
+            .any(|proof| !proof.expected_alerts.is_empty());
+        let silent = alert
+            .tests
+            .iter()
+            .any(|proof| proof.expected_alerts.is_empty());
         assert!(fires, "{of}: {} is never shown to fire", alert.name);
         assert!(silent, "{of}: {} is never shown to be silent", alert.name);
     }
@@ -130,7 +136,7 @@ fn what_an_alert_says_is_filled_with_labels_that_it_has() {
                 let (hole, _) = hole.split_once("}}").expect("a hole ends");
                 let label = hole.trim().strip_prefix("$labels.");
                 let label = label.unwrap_or_else(|| panic!("{of}: {} has {hole}", alert.name));
-                for fired in alert.proofs.iter().flat_map(|proof| &proof.fires) {
+                for fired in alert.tests.iter().flat_map(|proof| &proof.expected_alerts) {
                     assert!(
                         fired.iter().any(|(name, _)| *name == label),
                         "{of}: {} speaks of {label}, and fires without it",
@@ -144,7 +150,7 @@ fn what_an_alert_says_is_filled_with_labels_that_it_has() {
 
 /// Lists that were made from an older minor release than the pinned one, because no source of that could be read. That of Grafana is
 /// from sources of several minor releases.
-const OLDER: &[(&str, &str)] = &[
+const OLDER_LISTS: &[(&str, &str)] = &[
     ("alertmanager 0.34.0", "0.35.1"),
     ("clickhouse 26.7.2", "26.8.36.3"),
     ("consul 1.23", "2.1.0"),
@@ -164,7 +170,7 @@ fn catalogues_are_of_the_pinned_releases() {
         let metrics = checked.declarations.values().flat_map(|of| &of.metrics);
         lists.extend(metrics.map(|metrics| metrics.catalog.exporter.to_owned()));
     }
-    lists.insert(format!("prometheus {}", promql::RELEASE));
+    lists.insert(format!("prometheus {}", promql::PROMETHEUS_RELEASE));
     let mut old = Vec::new();
     let mut found = 0;
     for list in &lists {
@@ -186,7 +192,7 @@ fn catalogues_are_of_the_pinned_releases() {
         found += 1;
         let pinned = Version::of(pin).expect("a release").to_string();
         let minor = |release: &str| release.split('.').take(2).collect::<Vec<_>>().join(".");
-        if minor(release) != minor(&pinned) && !OLDER.contains(&(list, &pinned)) {
+        if minor(release) != minor(&pinned) && !OLDER_LISTS.contains(&(list, &pinned)) {
             old.push(format!("the series of {list}, where {pinned} is pinned"));
         }
     }
@@ -238,8 +244,8 @@ fn every_built_in_component_is_among_them() {
     for built_in in BUILT_IN {
         let kind = built_in.manual.kind;
         // It only has objects of its provider, which are monitored there.
-        let elsewhere = kind == "managed-postgres";
-        assert_eq!(shown.contains(kind), !elsewhere, "{kind}");
+        let is_managed = kind == "managed-postgres";
+        assert_eq!(shown.contains(kind), !is_managed, "{kind}");
     }
 }
 
@@ -285,7 +291,7 @@ fn thresholds_follow_the_number_of_members() {
 }
 
 /// Each store with one member, for which the runbook has no procedures about failover.
-fn alone() -> Cluster {
+fn single_member_stores() -> Cluster {
     let mut cluster = on_nodes("alone");
     let host = [NODES[0]];
     let etcd = cluster.add(Etcd::new("etcd").on(host));
@@ -314,9 +320,9 @@ fn every_alert_links_to_a_procedure_and_inhibition_names_real_alerts() {
     let cache = replicated.add(Redis::new("cache").on(NODES));
     replicated.add(HaProxy::new("haproxy").on(NODES).redis(&cache, 6380));
     let own = [
-        others(),
+        other_components(),
         sharded(),
-        alone(),
+        single_member_stores(),
         replicated,
         shop::clusters().remove(0),
     ]
@@ -393,6 +399,6 @@ fn the_changelog_lists_renamed_alerts_as_the_program_knows_them() {
     assert!(rows.len() > 30, "{section}");
     for row in rows {
         let cells = Vec::from_iter(row.split('`'));
-        assert_eq!(renamed(cells[1]).as_deref(), Some(cells[3]));
+        assert_eq!(current_alert_name(cells[1]).as_deref(), Some(cells[3]));
     }
 }

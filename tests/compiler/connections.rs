@@ -73,7 +73,7 @@ fn secret(name: &str) -> String {
 }
 
 /// Secrets of a text filled in, as compose fills `${NAME:?…}` and applications `${NAME}`.
-fn filled(text: &str) -> String {
+fn fill_secrets(text: &str) -> String {
     let mut out = String::new();
     let mut rest = text;
     while let Some((before, after)) = rest.split_once("${") {
@@ -95,14 +95,14 @@ fn environment(compose: &str, member: &str) -> BTreeMap<String, String> {
         .map(|(name, value)| {
             let text = value.as_str().expect("a text");
             // `$$` is a dollar sign; all other dollar signs are references.
-            let parts: Vec<String> = text.split("$$").map(filled).collect();
+            let parts: Vec<String> = text.split("$$").map(fill_secrets).collect();
             (name.clone(), parts.join("$"))
         })
         .collect()
 }
 
 /// The variables that a shell reads from an env file.
-fn sourced(file: &str, names: impl Iterator<Item = String>) -> BTreeMap<String, String> {
+fn sourced_variables(file: &str, names: impl Iterator<Item = String>) -> BTreeMap<String, String> {
     let path = std::env::temp_dir().join(format!("lurus-connections-{}", std::process::id()));
     std::fs::write(&path, file).expect("a temporary file");
     let secrets = [
@@ -163,13 +163,17 @@ fn files_and_containers_say_the_same() {
         for own in ["PORT", "NODE_TYPE"] {
             assert!(given.remove(own).is_some(), "{member} is told {own}");
         }
-        assert_eq!(sourced(file, given.keys().cloned()), given, "{member}");
+        assert_eq!(
+            sourced_variables(file, given.keys().cloned()),
+            given,
+            "{member}"
+        );
 
         let mut expected: Vec<String> = given.into_values().collect();
         // A text that contains a dollar sign itself is not a reference.
         let filled = |text: String| match text.contains("$HOME") {
             true => text,
-            false => filled(&text),
+            false => fill_secrets(&text),
         };
         let mut found: Vec<String> = texts(&tree).into_iter().map(filled).collect();
         expected.sort();

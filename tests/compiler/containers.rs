@@ -5,8 +5,8 @@ use std::process::Command;
 
 use lurus_spec::Compiled;
 use lurus_spec::prelude::*;
-use lurus_spec::targets::compose::{ComposeFile, FILL_SECRETS, FILLED};
-use lurus_spec::targets::k3s::objects;
+use lurus_spec::targets::compose::{ComposeFile, FILL_SECRETS_SCRIPT, FILLED_SECRETS_DIR};
+use lurus_spec::targets::k3s::parse_objects;
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -19,14 +19,14 @@ fn web() -> Service {
         .user(1000)
 }
 
-fn everywhere(service: Service) -> Cluster {
+fn on_all_targets(service: Service) -> Cluster {
     let mut cluster = empty().target("k3s");
     cluster.add(service);
     cluster
 }
 
 fn pod(compiled: &Compiled) -> serde_json::Value {
-    let objects = objects(read(compiled, "test/k3s/groups/web.yaml"))
+    let objects = parse_objects(read(compiled, "test/k3s/groups/web.yaml"))
         .unwrap()
         .unwrap();
     let mut pods = objects
@@ -36,8 +36,8 @@ fn pod(compiled: &Compiled) -> serde_json::Value {
 }
 
 /// What the script of `local` makes of a text with this `.env`.
-fn filled(text: &str, env: &str) -> Option<String> {
-    let mut cluster = everywhere(
+fn fill_from_env(text: &str, env: &str) -> Option<String> {
+    let mut cluster = on_all_targets(
         web()
             .file("/app/config", text)
             .file("/app/other", "TOKEN_NAME")
@@ -48,12 +48,15 @@ fn filled(text: &str, env: &str) -> Option<String> {
     let (compiled, folder) = (compiled(&cluster), TempDir::new().unwrap());
     let at = |path: &str| folder.path().join(path);
     fs::create_dir_all(at("config/web-1/app")).unwrap();
-    for path in [FILL_SECRETS, "config/web-1/app/config"] {
+    for path in [FILL_SECRETS_SCRIPT, "config/web-1/app/config"] {
         fs::write(at(path), read(&compiled, &format!("test/local/{path}"))).unwrap();
     }
     fs::write(at(".env"), env).unwrap();
-    let output = Command::new("sh").arg(at(FILL_SECRETS)).output().unwrap();
-    let file = fs::read_dir(at(FILLED)).unwrap().next();
+    let output = Command::new("sh")
+        .arg(at(FILL_SECRETS_SCRIPT))
+        .output()
+        .unwrap();
+    let file = fs::read_dir(at(FILLED_SECRETS_DIR)).unwrap().next();
     assert_eq!(output.status.success(), file.is_some(), "{output:?}");
     Some(fs::read_to_string(file?.unwrap().path()).unwrap())
 }
@@ -75,9 +78,12 @@ fn a_secret_arrives_in_its_file_byte_for_byte() {
             r#"it's "$x" `id` \"#,
         ),
     ] {
-        assert_eq!(filled("TOKEN", &format!("TOKEN={line}\n")).unwrap(), value);
+        assert_eq!(
+            fill_from_env("TOKEN", &format!("TOKEN={line}\n")).unwrap(),
+            value
+        );
     }
-    assert_eq!(filled("TOKEN", "OTHER=x\n"), None);
+    assert_eq!(fill_from_env("TOKEN", "OTHER=x\n"), None);
 }
 
 #[test]
@@ -85,7 +91,7 @@ fn text_around_a_secret_stays_text_and_only_urls_encode_it() {
     let text =
         "\n$X @secret:X@ TOKEN_NAME\r\n[\"smtp://me:TOKEN@mail\",\"https://mail\",\"TOKEN\"]\n\n";
     assert_eq!(
-        filled(text, "TOKEN='a/b'\nTOKEN_IN_URL='a%2Fb'\n").unwrap(),
+        fill_from_env(text, "TOKEN='a/b'\nTOKEN_IN_URL='a%2Fb'\n").unwrap(),
         "\n$X @secret:X@ TOKEN\r\n[\"smtp://me:a%2Fb@mail\",\"https://mail\",\"a/b\"]\n\n"
     );
 }
@@ -167,16 +173,22 @@ fn files_fit_beside_and_inside_any_other_mount() {
         "/tmp/a",
     ];
     let web = web().volume("data", "/data", "1GiB");
-    let compiled = compiled(&everywhere(
+    let compiled = compiled(&on_all_targets(
         paths.iter().fold(web, |web, path| web.file(*path, *path)),
     ));
     let compose =
-        ComposeFile::read(read(&compiled, "test/hosts/node-1/docker-compose.yml")).unwrap();
+        ComposeFile::parse(read(&compiled, "test/hosts/node-1/docker-compose.yml")).unwrap();
     let mounts = compose.services["web-1"].mounts();
     for path in paths {
-        let mount = mounts.iter().find(|mount| mount.to == path).expect(path);
+        let mount = mounts
+            .iter()
+            .find(|mount| mount.target == path)
+            .expect(path);
         assert_eq!(
-            read(&compiled, &mount.from.replacen('.', "test/hosts/node-1", 1)),
+            read(
+                &compiled,
+                &mount.source.replacen('.', "test/hosts/node-1", 1)
+            ),
             path
         );
     }
@@ -192,7 +204,7 @@ fn a_pod_has_each_setting_or_a_finding() {
     let relaxed = relaxed
         .capabilities(["NET_BIND_SERVICE"])
         .writes_up_to("/run", "9MiB");
-    let pod = pod(&compiled(&everywhere(relaxed)));
+    let pod = pod(&compiled(&on_all_targets(relaxed)));
     let container = &pod["containers"][0];
     assert_eq!(container["command"], json!(["init", "$$X"]));
     assert_eq!(
@@ -213,13 +225,13 @@ fn a_pod_has_each_setting_or_a_finding() {
         web().pids_limit(9),
         web().host_path("/srv/a", "/a"),
     ] {
-        assert_eq!(codes(&found(&everywhere(refused))), ["L0903"].into());
+        assert_eq!(codes(&found(&on_all_targets(refused))), ["L0903"].into());
     }
 }
 
 #[test]
 fn a_udp_port_is_opened_and_not_probed() {
-    let compiled = compiled(&everywhere(
+    let compiled = compiled(&on_all_targets(
         web().port("calls", 8443).udp("calls").public("calls"),
     ));
     let firewall = read(&compiled, "test/hosts/node-1/system/etc/nftables.conf");
@@ -241,13 +253,13 @@ fn a_slow_health_check_gets_its_time() {
         .port("http", 8000)
         .readiness(Check::http("/"))
         .probe_with(ProbeTool::Curl);
-    let compiled = compiled(&everywhere(
+    let compiled = compiled(&on_all_targets(
         web.probe_interval("30s")
             .probe_timeout("20s")
             .probe_retries(7),
     ));
     let compose =
-        ComposeFile::read(read(&compiled, "test/hosts/node-1/docker-compose.yml")).unwrap();
+        ComposeFile::parse(read(&compiled, "test/hosts/node-1/docker-compose.yml")).unwrap();
     let check = &compose.services["web-1"].0["healthcheck"];
     assert_eq!(
         json!([check["interval"], check["timeout"], check["retries"]]),
@@ -266,9 +278,9 @@ fn a_slow_health_check_gets_its_time() {
 #[test]
 fn an_env_file_is_read_like_compose_or_refused() {
     let text = "# note\r\n\nexport A=1 # one\nB = 'x # y'\nC=\"=\" # sign\nD=\nE=a#b";
-    let compiled = compiled(&everywhere(web().env_file(text)));
+    let compiled = compiled(&on_all_targets(web().env_file(text)));
     let compose =
-        ComposeFile::read(read(&compiled, "test/hosts/node-1/docker-compose.yml")).unwrap();
+        ComposeFile::parse(read(&compiled, "test/hosts/node-1/docker-compose.yml")).unwrap();
     let expected = [
         ("A", "1"),
         ("B", "x # y"),
@@ -286,7 +298,7 @@ fn an_env_file_is_read_like_compose_or_refused() {
         settings(web().env("A", "5$").env("B", "5$$"))
     );
     for line in ["hush", "A=\"hush", "A=\"hush\\n\"", "A='hush'x"] {
-        let report = format!("{:?}", found(&everywhere(web().env_file(line))));
+        let report = format!("{:?}", found(&on_all_targets(web().env_file(line))));
         assert!(
             report.contains("line 1 of the env file") && !report.contains("hush"),
             "{report}"

@@ -8,7 +8,7 @@ use super::scale::edited;
 use crate::compiled::{SHOP, compiled};
 
 /// The template, with each call that the changelog names.
-fn as_before() -> Cluster {
+fn with_old_defaults() -> Cluster {
     let cluster = shop::clusters().remove(0).journal("0B");
     let mut cluster = cluster.book(Language::English).book(Language::Chinese);
     cluster.connection_files(&Service::new("web", ImageRef::new("web")).reference());
@@ -18,7 +18,7 @@ fn as_before() -> Cluster {
 
 #[test]
 fn each_default_has_a_call_that_keeps_the_old_value() {
-    let before = compiled(&as_before());
+    let before = compiled(&with_old_defaults());
     for (path, text, is_default) in [
         ("node-1/docker-compose.yml", "journald", true),
         ("/nginx.conf", "/var/tmp", true),
@@ -40,9 +40,12 @@ fn an_upgrade_names_those_calls_until_they_are_written() {
         let now = Record::of(&cluster);
         let released = now.to_string().replace(env!("CARGO_PKG_VERSION"), "0.7.0");
         let changes = Record::parse(&released).changes(&now).into_iter();
-        Vec::from_iter(changes.filter_map(|change| Some(change.changed_default?.keep)))
+        Vec::from_iter(changes.filter_map(|change| Some(change.changed_default?.keep_call)))
     };
-    let (named, left) = (calls(shop::clusters().remove(0)), calls(as_before()));
+    let (named, left) = (
+        calls(shop::clusters().remove(0)),
+        calls(with_old_defaults()),
+    );
     let mut removed = Vec::from_iter(named.iter().filter(|call| !left.contains(call)));
     removed.sort();
     let expected = [

@@ -24,7 +24,7 @@ fn minimal(state: Encryption) -> &'static Compiled {
 }
 
 /// The lines of a file of the first host that have a text.
-fn lines<'c>(compiled: &'c Compiled, path: &str, text: &str) -> Vec<&'c str> {
+fn matching_lines<'c>(compiled: &'c Compiled, path: &str, text: &str) -> Vec<&'c str> {
     let file = read(compiled, &format!("minimal/hosts/node-1/{path}"));
     let lines = file.lines().map(str::trim);
     lines.filter(|line| line.contains(text)).collect()
@@ -38,7 +38,7 @@ const COMPOSE: &str = "docker-compose.yml";
 #[test]
 fn offered_serves_both_kinds_and_changes_no_client() {
     let offered = minimal(Encryption::Offered);
-    let has = |path, text| lines(offered, path, text).len();
+    let has = |path, text| matching_lines(offered, path, text).len();
     assert_eq!(
         has(COMPOSE, "=http://10.0.1.11:2380,https://10.0.1.11:2382"),
         1
@@ -52,7 +52,7 @@ fn offered_serves_both_kinds_and_changes_no_client() {
     assert_eq!(has(POOL, "client_tls_sslmode = allow"), 1);
     // The next step changes the scheme of etcd and of the REST API, one member at a time.
     assert_eq!(has(PATRONI, "cacert"), 2);
-    let checks = lines(offered, HAPROXY, "10.0.1.12:5432 check");
+    let checks = matching_lines(offered, HAPROXY, "10.0.1.12:5432 check");
     let is_tls: Vec<bool> = checks
         .iter()
         .map(|line| line.contains("check-ssl"))
@@ -63,7 +63,7 @@ fn offered_serves_both_kinds_and_changes_no_client() {
 #[test]
 fn accepted_lets_every_client_verify_its_server_and_refuses_nobody() {
     let accepted = minimal(Encryption::Accepted);
-    let has = |path, text| lines(accepted, path, text).len();
+    let has = |path, text| matching_lines(accepted, path, text).len();
     assert_eq!(has(COMPOSE, "sslmode=disable"), 0);
     assert!(
         has(
@@ -80,7 +80,7 @@ fn accepted_lets_every_client_verify_its_server_and_refuses_nobody() {
 #[test]
 fn required_leaves_no_plain_way_in() {
     let required = minimal(Encryption::Required);
-    let has = |path, text| lines(required, path, text).len();
+    let has = |path, text| matching_lines(required, path, text).len();
     assert!(has(PATRONI, "hostssl ") > 5);
     assert_eq!(has(PATRONI, "host "), has(PATRONI, "samehost "));
     assert_eq!(has(POOL, "client_tls_sslmode = require"), 1);
@@ -98,7 +98,13 @@ fn only_servers_get_a_key() {
     let tls = |name: &str| plan.workload(&name.parse().unwrap()).unwrap().tls.clone();
     for client in ["haproxy", "pg-exporter", "billing"] {
         assert!(
-            matches!(tls(client), Some(Tls { serves: None, .. })),
+            matches!(
+                tls(client),
+                Some(Tls {
+                    server_certificate: None,
+                    ..
+                })
+            ),
             "{client}"
         );
     }
@@ -106,7 +112,11 @@ fn only_servers_get_a_key() {
     let local = read(required, "minimal/local/docker-compose.pg-ha.yml");
     assert_eq!(local.matches("haproxy-1 haproxy-2 haproxy-3").count(), 3);
     assert_eq!(
-        tls("pg").unwrap().serves.unwrap().fronts,
+        tls("pg")
+            .unwrap()
+            .server_certificate
+            .unwrap()
+            .passthrough_proxies,
         [name!("haproxy")]
     );
 }
@@ -115,8 +125,12 @@ fn only_servers_get_a_key() {
 fn etcd_is_told_its_other_port_while_it_listens_on_both() {
     let urls = |state, is_rising: bool| -> Vec<String> {
         let compiled = minimal(state);
-        let own = &compiled.plans["hosts"].encrypted[&name!("etcd")];
-        let orders = if is_rising { &own.rising } else { &own.falling };
+        let own = &compiled.plans["hosts"].encryption_states[&name!("etcd")];
+        let orders = if is_rising {
+            &own.before_raising
+        } else {
+            &own.before_lowering
+        };
         let urls = orders.iter().filter_map(|order| order.command.last());
         urls.take(1).cloned().collect()
     };
@@ -143,7 +157,7 @@ fn clients_of_etcd_present_certificates_one_state_before_it_demands_them() {
             (COMPOSE, "--client-cert-auth"),
             (COMPOSE, "client-auth: certificate"),
         ]
-        .map(|(path, text)| lines(compiled, path, text).len())
+        .map(|(path, text)| matching_lines(compiled, path, text).len())
     });
     assert_eq!(steps, [[0; 5], [0; 5], [1, 1, 0, 0, 0], [1; 5]]);
 }

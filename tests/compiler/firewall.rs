@@ -21,7 +21,7 @@ fn plan(operators: Option<Cidr>) -> Plan {
 }
 
 /// The accepting rules of the first host.
-fn accepted(plan: &Plan) -> Vec<String> {
+fn accept_rules(plan: &Plan) -> Vec<String> {
     let path = TreePath::new("node-1/system/etc/nftables.conf").expect("a path");
     let tree = Hosts.render(plan);
     let file = tree.get(&path).expect("each host has a firewall");
@@ -33,7 +33,7 @@ fn accepted(plan: &Plan) -> Vec<String> {
         .collect()
 }
 
-const ALWAYS: [&str; 4] = [
+const BASE_RULES: [&str; 4] = [
     "ct state established,related",
     "iif lo",
     "meta l4proto { icmp, ipv6-icmp }",
@@ -46,13 +46,13 @@ fn exactly_the_ports_that_flows_need_are_open() {
     let time = "ip saddr { 10.0.1.12, 10.0.1.13 } udp dport { 123 }";
     let routes = format!("{PEERS} tcp dport {{ 6222 }}");
     let shards = format!("{PEERS} tcp dport {{ 7001, 7005, 17001, 17005 }}");
-    let expected = [&ALWAYS[..], &["tcp dport 22", time, &routes, &shards]].concat();
-    assert_eq!(accepted(&plan(None)), expected);
+    let expected = [&BASE_RULES[..], &["tcp dport 22", time, &routes, &shards]].concat();
+    assert_eq!(accept_rules(&plan(None)), expected);
 }
 
 #[test]
 fn operators_reach_ssh_and_what_is_published_from_their_networks_only() {
-    let rules = accepted(&plan(Some(cidr!("10.9.0.0/24"))));
+    let rules = accept_rules(&plan(Some(cidr!("10.9.0.0/24"))));
     assert!(rules.contains(&"ip saddr { 10.9.0.0/24 } tcp dport 22".to_owned()));
     assert!(!rules.contains(&"tcp dport 22".to_owned()));
     let clients = "ip saddr { 10.9.0.0/24 } ip daddr 10.0.1.11 tcp dport { 4222 }";
@@ -76,9 +76,9 @@ fn an_opening_lets_in_whom_it_names_and_datagrams_where_the_port_takes_them() {
     ];
     let members = plan.workloads.iter_mut().flat_map(|of| &mut of.members);
     for port in members.flat_map(|member| &mut member.ports) {
-        port.datagrams = port.name == "client";
+        port.has_udp = port.name == "client";
     }
-    let rules = accepted(&plan);
+    let rules = accept_rules(&plan);
     for expected in [
         "ip daddr 10.0.1.11 tcp dport { 4222 }",
         "ip daddr 10.0.1.11 udp dport { 4222 }",
@@ -108,8 +108,13 @@ fn five_hosts_are_time_servers_and_the_others_ask_them() {
         let sources = format!("{host}{etc}chrony/sources.d/60-lurus-recommended.sources");
         let clock = file.text.clone() + &tree.get(&TreePath::new(&sources).unwrap()).unwrap().text;
         let lines = |word: &str| clock.lines().filter(|line| line.starts_with(word)).count();
-        let let_in = filter.contains("udp dport { 123 } accept");
-        match (lines("peer "), lines("allow "), lines("server "), let_in) {
+        let is_accepted = filter.contains("udp dport { 123 } accept");
+        match (
+            lines("peer "),
+            lines("allow "),
+            lines("server "),
+            is_accepted,
+        ) {
             // One `allow` for each network of the host.
             (4, 1..=3, 0, true) => servers += 1,
             (0, 0, 5, false) => clients += 1,

@@ -9,12 +9,12 @@ use crate::rules::site::{NODE_1, NODE_2, empty};
 
 const LIST: &str = "allow 192.0.2.0/24; deny all;";
 
-pub(super) fn to(service: &str) -> EndpointRef {
+pub(super) fn http_endpoint(service: &str) -> EndpointRef {
     Service::named(service).http()
 }
 
 pub(super) fn route(path: &str) -> Route {
-    Route::new(path, to("web"))
+    Route::new(path, http_endpoint("web"))
 }
 
 pub(super) fn shop() -> VirtualHost {
@@ -25,7 +25,7 @@ pub(super) fn www() -> VirtualHost {
     VirtualHost::new("www.example.com").with(route("/"))
 }
 
-pub(super) fn serving(hosts: impl IntoIterator<Item = VirtualHost>) -> Cluster {
+pub(super) fn cluster_serving(hosts: impl IntoIterator<Item = VirtualHost>) -> Cluster {
     let mut cluster = empty();
     for (name, port) in [("web", 8000), ("gate", 4180)] {
         let service = Service::new(name, ImageRef::new("app")).user(1000);
@@ -52,7 +52,7 @@ pub(super) fn configuration(cluster: &Cluster) -> String {
 
 /// The access rules in the `location` of a route.
 fn rules(host: VirtualHost, path: &str) -> String {
-    let text = configuration(&serving([host]));
+    let text = configuration(&cluster_serving([host]));
     let (_, block) = text.split_once(&format!("location {path} {{")).unwrap();
     let lines = block.lines().take_while(|line| *line != "        }");
     let names = ["allow", "deny", "auth_", "satisfy"];
@@ -96,7 +96,7 @@ fn a_public_route_leaves_the_guards_of_its_site_but_not_its_own() {
 
 #[test]
 fn what_cannot_be_inherited_or_restricts_nobody_is_an_error() {
-    const READS: &str = "limit_except GET { deny all; }";
+    const READ_ONLY_DIRECTIVE: &str = "limit_except GET { deny all; }";
     for (outer, path, inner, expected) in [
         (LIST, "/admin/export/", "etag off;", ""),
         (LIST, "/admin", "etag off;", "Error L1259"),
@@ -106,8 +106,18 @@ fn what_cannot_be_inherited_or_restricts_nobody_is_an_error() {
         (LIST, "/administrator/", "etag off;", ""),
         (LIST, "/Admin/", "etag off;", "Error L1263"),
         (LIST, "/v1/", "rewrite ^/v1/(.*) /$1 break;", "Error L1259"),
-        (READS, "/admin/export/", "etag off;", "Error L1259"),
-        (READS, "/admin/export/", READS, ""),
+        (
+            READ_ONLY_DIRECTIVE,
+            "/admin/export/",
+            "etag off;",
+            "Error L1259",
+        ),
+        (
+            READ_ONLY_DIRECTIVE,
+            "/admin/export/",
+            READ_ONLY_DIRECTIVE,
+            "",
+        ),
         (LIST, "/v1/", "rewrite ^/v1/(.*) /$1 last;", ""),
         (LIST, "/old", "rewrite ^/old$ / break;", ""),
         ("allow 192.0.2.0/24;", "/b/", "etag off;", "Error L1262"),
@@ -115,10 +125,10 @@ fn what_cannot_be_inherited_or_restricts_nobody_is_an_error() {
         ("deny 192.0.2.0/24;", "/b/", "etag off;", ""),
     ] {
         let host = shop().with(route("/admin/").directive(outer));
-        let cluster = serving([host.clone().with(route(path).directive(inner))]);
+        let cluster = cluster_serving([host.clone().with(route(path).directive(inner))]);
         assert_eq!(findings(&cluster), expected, "{outer} {path} {inner}");
         if matches!(expected, "Error L1259" | "Error L1263") {
-            let advised = serving([host.with(route(path).directive(inner).public())]);
+            let advised = cluster_serving([host.with(route(path).directive(inner).public())]);
             assert_eq!(findings(&advised), "", "{outer} {path} {inner}");
         }
     }
@@ -139,7 +149,7 @@ fn a_location_passes_on_no_guarded_path_unless_it_says_who_gets_in() {
     ] {
         let block = format!("location {location} {{ {rules} proxy_pass http://web.http; }}");
         let host = shop().with(route("/admin/").basic_auth("team"));
-        let found = findings(&serving([host.directive(block.as_str())]));
+        let found = findings(&cluster_serving([host.directive(block.as_str())]));
         assert_eq!(found.contains("Error L1259"), is_refused, "{block}");
     }
 }
@@ -147,18 +157,18 @@ fn a_location_passes_on_no_guarded_path_unless_it_says_who_gets_in() {
 #[test]
 fn a_cache_beside_a_guarded_site_has_the_host_in_its_key() {
     let cached = |host: VirtualHost| host.directive("proxy_cache pages; proxy_cache_valid 200 1m;");
-    let cluster = serving([cached(shop()), cached(www().basic_auth("team"))]);
+    let cluster = cluster_serving([cached(shop()), cached(www().basic_auth("team"))]);
     assert_eq!(findings(&cluster), "");
     assert!(configuration(&cluster).contains("proxy_cache_key $scheme$host"));
     let own_key = shop().directive("proxy_cache_key $request_uri;");
-    assert_eq!(findings(&serving([own_key])), "Error L1259");
+    assert_eq!(findings(&cluster_serving([own_key])), "Error L1259");
 }
 
 #[test]
 fn an_accepted_warning_locks_no_webhook_out() {
     let accepting = |hooks: Route| {
         let admin = route("/admin/").basic_auth("team");
-        let mut cluster = serving([shop().with(admin).with(hooks)]);
+        let mut cluster = cluster_serving([shop().with(admin).with(hooks)]);
         cluster.accept("L1259", "a webhook");
         findings(&cluster)
     };
@@ -172,11 +182,11 @@ fn an_accepted_warning_locks_no_webhook_out() {
 fn an_upgrade_that_closes_a_route_needs_consent() {
     let needs_consent = |hooks: Route| {
         let admin = route("/admin/").basic_auth("team");
-        let cluster = serving([shop().with(admin).with(hooks)]);
+        let cluster = cluster_serving([shop().with(admin).with(hooks)]);
         let all = cluster.components.iter();
         let mut changed = all.flat_map(|one| one.changed_defaults(&cluster));
         changed.any(|one| {
-            one.needs_consent && one.keep == r#"Route::new("/admin/hooks/", …).public()"#
+            one.needs_consent && one.keep_call == r#"Route::new("/admin/hooks/", …).public()"#
         })
     };
     assert!(needs_consent(route("/admin/hooks/")));
@@ -185,21 +195,27 @@ fn an_upgrade_that_closes_a_route_needs_consent() {
 
 #[test]
 fn the_route_that_checks_logins_is_not_behind_them() {
-    const ASKS: &str = "auth_request /gate/check;";
-    let gate = || Route::new("/gate/", to("gate"));
+    const AUTH_REQUEST: &str = "auth_request /gate/check;";
+    let gate = || Route::new("/gate/", http_endpoint("gate"));
     let off = gate().directive("auth_request off;");
-    assert_eq!(findings(&serving([shop().directive(ASKS).with(off)])), "");
-    let on_route = || VirtualHost::new("shop.example.com").with(route("/").directive(ASKS));
+    assert_eq!(
+        findings(&cluster_serving([shop().directive(AUTH_REQUEST).with(off)])),
+        ""
+    );
+    let on_route = || VirtualHost::new("shop.example.com").with(route("/").directive(AUTH_REQUEST));
     assert_eq!(rules(on_route().with(gate()), "/gate/"), "");
-    assert_eq!(rules(on_route().with(route("/gate/")), "/gate/"), ASKS);
+    assert_eq!(
+        rules(on_route().with(route("/gate/")), "/gate/"),
+        AUTH_REQUEST
+    );
 }
 
 #[test]
 fn a_second_name_needs_the_guard() {
     let guarded = || shop().with(route("/admin/").basic_auth("team"));
     let only_admin = || VirtualHost::new("shop.example.com").with(route("/admin/"));
-    let elsewhere = VirtualHost::new("www.example.com").route("/", to("gate"));
-    let deeper = elsewhere.clone().with(route("/admin/export/"));
+    let other_host = VirtualHost::new("www.example.com").route("/", http_endpoint("gate"));
+    let deeper = other_host.clone().with(route("/admin/export/"));
     let public_root = VirtualHost::new("www.example.com").with(route("/").public());
     for (first, second, is_refused) in [
         (guarded(), www(), true),
@@ -208,7 +224,7 @@ fn a_second_name_needs_the_guard() {
         (guarded(), public_root, true),
         (shop().deny("/admin"), www(), true),
         (only_admin().basic_auth("team"), www(), true),
-        (guarded(), elsewhere, false),
+        (guarded(), other_host, false),
         (guarded(), www().deny("/admin/"), false),
         (guarded(), www().basic_auth("team"), false),
         (guarded(), www().with(route("/admin/").public()), false),
@@ -222,7 +238,11 @@ fn a_second_name_needs_the_guard() {
     ] {
         let about = format!("{first}, {second}");
         let expected = if is_refused { "Error L1263" } else { "" };
-        assert_eq!(findings(&serving([first, second])), expected, "{about}");
+        assert_eq!(
+            findings(&cluster_serving([first, second])),
+            expected,
+            "{about}"
+        );
     }
 }
 
@@ -232,7 +252,7 @@ fn a_second_name_is_found_through_and_on_caddy() {
     let caddy = || Caddy::new("caddy").on([NODE_2]).with(route("/"));
     let through = VirtualHost::new("www.example.com").route("/", caddy().reference().http());
     let with = |hosts: Vec<VirtualHost>, caddy: Caddy| {
-        let mut cluster = serving(hosts);
+        let mut cluster = cluster_serving(hosts);
         cluster.add(caddy);
         findings(&cluster)
     };
@@ -248,7 +268,7 @@ fn prometheus_is_published_only_with_a_guard_or_on_purpose() {
     let published = |edit: fn(Route) -> Route| {
         let metrics = Prometheus::new("metrics").on([NODE_1]);
         let route = edit(Route::new("/graph/", metrics.reference().servers()));
-        let mut cluster = serving([shop().with(route)]);
+        let mut cluster = cluster_serving([shop().with(route)]);
         cluster.add(metrics);
         !findings(&cluster).contains("Error L0707")
     };
@@ -264,7 +284,7 @@ fn a_directive_may_have_a_byte_order_mark_and_a_variable_before_a_fragment() {
     const HELP: &str = "location = /help { return 302 /manual${is_args}${args}#start; }";
     const ESCAPED: &str = r"set $a b\;#c${d}'e;";
     let host = shop().directive("\u{feff}limit_rate 1m;\r\n");
-    let text = configuration(&serving([host.directive(HELP).directive(ESCAPED)]));
+    let text = configuration(&cluster_serving([host.directive(HELP).directive(ESCAPED)]));
     for line in ["limit_rate 1m;", HELP, ESCAPED] {
         assert!(text.contains(&format!("  {line}\n")), "{line}\n{text}");
     }
@@ -273,7 +293,7 @@ fn a_directive_may_have_a_byte_order_mark_and_a_variable_before_a_fragment() {
 #[test]
 fn the_request_from_outside_has_a_route() {
     let paths = |host: VirtualHost| {
-        let compiled = lurus_spec::compile_plans(&serving([host])).unwrap();
+        let compiled = lurus_spec::compile_plans(&cluster_serving([host])).unwrap();
         let plan = &compiled.plans["hosts"];
         let edge = plan.workload(&"edge".parse().unwrap()).unwrap();
         edge.site_paths["shop.example.com"].clone()
@@ -286,7 +306,7 @@ fn the_request_from_outside_has_a_route() {
 #[test]
 fn an_ingress_makes_no_exception_from_a_denied_path() {
     let on_k3s = |host: VirtualHost| {
-        let report = crate::compiled::found(&serving([host.deny("/admin/")]).target("k3s"));
+        let report = crate::compiled::found(&cluster_serving([host.deny("/admin/")]).target("k3s"));
         crate::compiled::codes(&report).contains("L0931")
     };
     assert!(!on_k3s(shop()));

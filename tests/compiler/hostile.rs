@@ -144,10 +144,10 @@ impl Component for Parrot {
 }
 
 /// A cluster of parrots, one for each text: `parrot-1-1` has the first.
-fn parrots(says: &[&str]) -> Cluster {
-    let mut cluster = nothing();
-    for (number, says) in (1..).zip(says) {
-        let parrot = Parrot::new(format!("parrot-{number}"), (*says).to_owned());
+fn echo_cluster(texts: &[&str]) -> Cluster {
+    let mut cluster = empty_cluster();
+    for (number, texts) in (1..).zip(texts) {
+        let parrot = Parrot::new(format!("parrot-{number}"), (*texts).to_owned());
         cluster.add(parrot.on([NODES[0]]).stack("parrots"));
     }
     cluster.omit(TargetFeature::Stacks, "hosts");
@@ -156,7 +156,7 @@ fn parrots(says: &[&str]) -> Cluster {
 
 #[test]
 fn what_ends_a_line_is_refused_where_lines_are_read() {
-    let report = found(&parrots(CONTROL));
+    let report = found(&echo_cluster(CONTROL));
     let code = Some(Code::new("L1009"));
     for (number, value) in (1..).zip(CONTROL) {
         let parrot = format!(" of `parrot-{number}` ");
@@ -170,7 +170,7 @@ fn what_ends_a_line_is_refused_where_lines_are_read() {
 
 #[test]
 fn hostile_text_arrives_as_it_was_said() {
-    let compiled = compiled(&parrots(HOSTILE));
+    let compiled = compiled(&echo_cluster(HOSTILE));
     for (folder, compose) in [
         ("test/local", "docker-compose.parrots.yml"),
         ("test/hosts/node-1", "docker-compose.yml"),
@@ -184,8 +184,14 @@ fn hostile_text_arrives_as_it_was_said() {
             let (_header, line) = file("says.txt").split_once('\n').expect("a header line");
             let json: Value = serde_json::from_str(file("says.json")).expect("it is JSON");
             for (what, found) in [
-                ("a variable", interpolated(&service["environment"]["SAYS"])),
-                ("an argument", interpolated(&service["command"][1])),
+                (
+                    "a variable",
+                    interpolate_as_compose(&service["environment"]["SAYS"]),
+                ),
+                (
+                    "an argument",
+                    interpolate_as_compose(&service["command"][1]),
+                ),
                 ("a YAML file", text(&yaml(file("says.yml"))["says"])),
                 ("a JSON file", text(&json["says"])),
                 ("a line", line.trim_end_matches('\n').to_owned()),
@@ -231,26 +237,30 @@ fn components_with_text(value: &str) -> Vec<(&'static str, &'static str, Box<dyn
 
 #[test]
 fn a_setter_takes_a_text_as_it_is_or_refuses_it() {
-    fn is<T: FromStr>(value: &str) -> bool {
+    fn parses_as<T: FromStr>(value: &str) -> bool {
         value.parse::<T>().is_ok()
     }
     for value in HOSTILE.iter().chain(CONTROL).copied() {
-        let check = |what: &str, taken: bool, component: &dyn Component| {
+        let check = |what: &str, is_accepted: bool, component: &dyn Component| {
             assert!(
-                !(taken && CONTROL.contains(&value)),
+                !(is_accepted && CONTROL.contains(&value)),
                 "{what} takes {value:?}"
             );
             let refused = component.refused().len();
-            assert_eq!(refused, usize::from(!taken), "{what} was given {value:?}");
+            assert_eq!(
+                refused,
+                usize::from(!is_accepted),
+                "{what} was given {value:?}"
+            );
         };
         let mut kinds = BTreeSet::new();
         for (kind, option, component) in components_with_text(value) {
             let mut settings = component.settings().into_iter();
-            let taken = match option {
+            let is_accepted = match option {
                 "new" => component.meta().name.value.as_str() == value,
                 _ => settings.any(|set| set.option == option && set.value == value),
             };
-            check(&format!("{option} of {kind}"), taken, &*component);
+            check(&format!("{option} of {kind}"), is_accepted, &*component);
             kinds.insert(kind);
         }
         let all = BUILT_IN.iter().map(|built_in| built_in.manual.kind);
@@ -259,44 +269,60 @@ fn a_setter_takes_a_text_as_it_is_or_refuses_it() {
         // Texts of the values of options.
         let host = || VirtualHost::new("a.cn");
         let route = Route::new("/", api()).timeout(value);
-        for (what, taken, host) in [
-            ("name", is::<DomainName>(value), VirtualHost::new(value)),
-            ("path", is::<RoutePath>(value), host().route(value, api())),
+        for (what, is_accepted, host) in [
+            (
+                "name",
+                parses_as::<DomainName>(value),
+                VirtualHost::new(value),
+            ),
+            (
+                "path",
+                parses_as::<RoutePath>(value),
+                host().route(value, api()),
+            ),
             (
                 "pattern",
-                is::<RoutePattern>(value),
+                parses_as::<RoutePattern>(value),
                 host().with(Route::matching(value, api())),
             ),
-            ("timeout", is::<Duration>(value), host().with(route)),
+            ("timeout", parses_as::<Duration>(value), host().with(route)),
             (
                 "redirect",
-                is::<DomainName>(value),
+                parses_as::<DomainName>(value),
                 host().redirects_to(value),
             ),
         ] {
             let nginx = Nginx::new("nginx").serves(host);
-            check(&format!("{what} of a virtual host"), taken, &nginx);
+            check(&format!("{what} of a virtual host"), is_accepted, &nginx);
         }
         let redirecting = Caddy::new("caddy").redirect(value, "a.cn");
-        check("a redirect of Caddy", is::<DomainName>(value), &redirecting);
+        check(
+            "a redirect of Caddy",
+            parses_as::<DomainName>(value),
+            &redirecting,
+        );
         let covering = Certificate::new("c").covers(value);
-        for (what, taken, certificate) in [
-            ("name", is::<Name>(value), Certificate::new(value)),
-            ("covers", is::<CertificateName>(value), covering),
+        for (what, is_accepted, certificate) in [
+            ("name", parses_as::<Name>(value), Certificate::new(value)),
+            ("covers", parses_as::<CertificateName>(value), covering),
         ] {
             let nginx = Nginx::new("nginx").certificate(certificate);
-            check(&format!("{what} of a certificate"), taken, &nginx);
+            check(&format!("{what} of a certificate"), is_accepted, &nginx);
         }
         let stream = || Stream::new("S");
-        for (what, taken, stream) in [
-            ("new", is::<StreamName>(value), Stream::new(value)),
-            ("subject", is::<Subject>(value), stream().subject(value)),
+        for (what, is_accepted, stream) in [
+            ("new", parses_as::<StreamName>(value), Stream::new(value)),
+            (
+                "subject",
+                parses_as::<Subject>(value),
+                stream().subject(value),
+            ),
             ("max_bytes", false, stream().max_bytes(value)),
             ("max_age", false, stream().max_age(value)),
             ("duplicate_window", false, stream().duplicate_window(value)),
         ] {
             let nats = Nats::new("nats").stream(stream);
-            check(&format!("{what} of a stream"), taken, &nats);
+            check(&format!("{what} of a stream"), is_accepted, &nats);
         }
         let mail =
             |to: &str, from: &str, server: &str| Receiver::email("team", to, from, server, 587);
@@ -305,16 +331,24 @@ fn a_setter_takes_a_text_as_it_is_or_refuses_it() {
         let url = Receiver::webhook("team", value).token();
         let login = mail(one, other, server).login(value);
         let is_word = !value.is_empty() && value.chars().all(|c| c.is_ascii_graphic() && c != ':');
-        for (what, taken, receiver) in [
-            ("name", is::<Name>(value), webhook),
-            ("url", is::<Url>(value), url),
-            ("to", is::<Address>(value), mail(value, one, server)),
-            ("sender", is::<Address>(value), mail(one, value, server)),
-            ("server", is::<DomainName>(value), mail(one, other, value)),
+        for (what, is_accepted, receiver) in [
+            ("name", parses_as::<Name>(value), webhook),
+            ("url", parses_as::<Url>(value), url),
+            ("to", parses_as::<Address>(value), mail(value, one, server)),
+            (
+                "sender",
+                parses_as::<Address>(value),
+                mail(one, value, server),
+            ),
+            (
+                "server",
+                parses_as::<DomainName>(value),
+                mail(one, other, value),
+            ),
             ("login", is_word, login),
         ] {
             let alertmanager = Alertmanager::new("alertmanager").receiver(receiver);
-            check(&format!("{what} of a receiver"), taken, &alertmanager);
+            check(&format!("{what} of a receiver"), is_accepted, &alertmanager);
         }
     }
 }
@@ -326,12 +360,12 @@ fn every_refused_text_is_a_finding() {
     for (kind, option, component) in components_with_text("\0") {
         // All refused names are replaced with the same one.
         if option != "new" {
-            let cluster = clusters.entry(kind).or_insert_with(nothing);
+            let cluster = clusters.entry(kind).or_insert_with(empty_cluster);
             cluster.components.push(component);
         }
     }
     for (kind, cluster) in clusters {
-        assert_eq!(refusals(&cluster), cluster.components.len(), "{kind}");
+        assert_eq!(count_refusals(&cluster), cluster.components.len(), "{kind}");
     }
 }
 
@@ -344,7 +378,7 @@ fn service() -> Cluster {
         .on([NODES[0]])
         .command(["say"].into_iter().chain(words()))
         .probe_with(ProbeTool::command(["ask"].into_iter().chain(words())));
-    of((1..).zip(words()).fold(service, |service, (number, said)| {
+    cluster_with((1..).zip(words()).fold(service, |service, (number, said)| {
         service
             .env(format!("SAYS_{number}"), said)
             .env(format!("FIRST_{number}"), Own::first_else(said, "other"))
@@ -364,12 +398,16 @@ fn hostile_text_arrives_at_a_service() {
             &service["command"][number],
             &service["healthcheck"]["test"][number + 1],
         ] {
-            assert_eq!(interpolated(given), *value);
+            assert_eq!(interpolate_as_compose(given), *value);
         }
     }
     for value in ["\u{f0001}", "a\u{f0002}b"] {
-        let given = of(Service::new("app", APP).on([NODES[0]]).env("SAYS", value));
-        assert_eq!(refusals(&given), 1, "{value:?} is a hole to the compiler");
+        let given = cluster_with(Service::new("app", APP).on([NODES[0]]).env("SAYS", value));
+        assert_eq!(
+            count_refusals(&given),
+            1,
+            "{value:?} is a hole to the compiler"
+        );
     }
 }
 
@@ -393,13 +431,13 @@ fn hostile_text_arrives_at_the_service_of_a_pod() {
             &pod["args"][number],
             &pod["readinessProbe"]["exec"]["command"][number],
         ] {
-            assert_eq!(by_kubernetes(&text(given)), *value);
+            assert_eq!(expand_as_kubernetes(&text(given)), *value);
         }
     }
 }
 
 /// The value that Kubernetes gives `$(NAME)` and `$$` in variables, commands and probes (its `expansion.go`, `prober.go`).
-fn by_kubernetes(text: &str) -> String {
+fn expand_as_kubernetes(text: &str) -> String {
     let mut out = String::new();
     let mut rest = text.chars().peekable();
     while let Some(character) = rest.next() {
@@ -418,16 +456,18 @@ fn by_kubernetes(text: &str) -> String {
 #[test]
 fn a_name_is_only_a_name() {
     /// A function that creates a cluster in which one thing has this name.
-    type Called = (&'static str, fn(&str) -> Cluster);
-    let places: [Called; 5] = [
-        ("a component", |name| of(Etcd::new(name).on(NODES))),
+    type ClusterWithName = (&'static str, fn(&str) -> Cluster);
+    let places: [ClusterWithName; 5] = [
+        ("a component", |name| {
+            cluster_with(Etcd::new(name).on(NODES))
+        }),
         ("a stack", |name| {
-            let mut cluster = of(Etcd::new("etcd").on(NODES).stack(name));
+            let mut cluster = cluster_with(Etcd::new("etcd").on(NODES).stack(name));
             cluster.omit(TargetFeature::Stacks, "hosts");
             cluster
         }),
         ("a role and its database", |name| {
-            let mut cluster = nothing();
+            let mut cluster = empty_cluster();
             let etcd = cluster.add(Etcd::new("etcd").on(NODES));
             let pg = Patroni::new("pg").on(NODES).etcd(&etcd);
             let pg = cluster.add(pg.role(name).database(name));
@@ -436,11 +476,11 @@ fn a_name_is_only_a_name() {
         }),
         ("a stream", |name| {
             let stream = Stream::new(name).subject("a.>");
-            of(Nats::new("nats").on(NODES).stream(stream))
+            cluster_with(Nats::new("nats").on(NODES).stream(stream))
         }),
         ("a subject", |name| {
             let stream = Stream::new("S").subject(name);
-            of(Nats::new("nats").on(NODES).stream(stream))
+            cluster_with(Nats::new("nats").on(NODES).stream(stream))
         }),
     ];
     // Some YAML readers take these for a boolean, a number and null.
@@ -457,7 +497,7 @@ fn a_name_is_only_a_name() {
                     let tree = tree.iter().filter(|(path, _)| !is_unaffected(path));
                     let read = tree.map(|(path, file)| {
                         let value = parsed(path, &file.text);
-                        (change(path.as_str()), each_text(value, change))
+                        (change(path.as_str()), map_texts(value, change))
                     });
                     read.collect()
                 };
@@ -480,21 +520,21 @@ fn a_name_is_only_a_name() {
 }
 
 /// A cluster with this component.
-fn of(component: impl Component + Described) -> Cluster {
-    let mut cluster = nothing();
+fn cluster_with(component: impl Component + Described) -> Cluster {
+    let mut cluster = empty_cluster();
     cluster.add(component);
     cluster
 }
 
 /// A cluster without components.
-fn nothing() -> Cluster {
+fn empty_cluster() -> Cluster {
     let mut cluster = empty();
     cluster.omit(TargetFeature::Hosts, "local");
     cluster
 }
 
 /// The number of refused texts in a cluster.
-fn refusals(cluster: &Cluster) -> usize {
+fn count_refusals(cluster: &Cluster) -> usize {
     let code = Some(Code::new("L0102"));
     let findings = found(cluster).into_iter();
     findings.filter(|finding| finding.code == code).count()
@@ -513,13 +553,13 @@ fn parsed(path: &TreePath, text: &str) -> Value {
 const DIGEST: &str = "lurus.config";
 
 /// A value with a change applied to each text, without digests. Lists are sorted, because their order may depend on a name.
-fn each_text(value: Value, change: &dyn Fn(&str) -> String) -> Value {
+fn map_texts(value: Value, change: &dyn Fn(&str) -> String) -> Value {
     match value {
         Value::String(text) => Value::String(change(&text)),
         Value::Array(items) => {
             let mut items: Vec<Value> = items
                 .into_iter()
-                .map(|item| each_text(item, change))
+                .map(|item| map_texts(item, change))
                 .collect();
             items.sort_by_key(Value::to_string);
             Value::Array(items)
@@ -527,7 +567,7 @@ fn each_text(value: Value, change: &dyn Fn(&str) -> String) -> Value {
         Value::Object(entries) => entries
             .into_iter()
             .filter(|(key, _)| key != DIGEST)
-            .map(|(key, value)| (change(&key), each_text(value, change)))
+            .map(|(key, value)| (change(&key), map_texts(value, change)))
             .collect(),
         other @ (Value::Null | Value::Bool(_) | Value::Number(_)) => other,
     }
@@ -545,7 +585,7 @@ fn yaml(text: &str) -> Value {
 }
 
 /// A value as compose passes it to the container: `$$` becomes a dollar sign, and a single one would start a variable.
-fn interpolated(value: &Value) -> String {
+fn interpolate_as_compose(value: &Value) -> String {
     let text = text(value);
     assert!(
         !text.replace("$$", "").contains('$'),
@@ -561,7 +601,7 @@ fn hostile_text_arrives_in_a_file_of_a_service() {
     let service = Service::new("app", APP)
         .on([NODES[0]])
         .file("/etc/app/app.conf", &text);
-    let mut cluster = of(service).target("k3s");
+    let mut cluster = cluster_with(service).target("k3s");
     cluster.omit(TargetFeature::Networks, "k3s");
     let compiled = compiled(&cluster);
     assert_eq!(

@@ -17,7 +17,7 @@ fn web() -> Service {
 }
 
 /// Nginx, then Caddy, then the service. Nginx has a route for assets at each path, besides `/`.
-fn behind_both(web: Service, paths: &[&'static str]) -> Cluster {
+fn behind_nginx_and_caddy(web: Service, paths: &[&'static str]) -> Cluster {
     let mut cluster = empty();
     let web = cluster.add(web).http();
     let caddy = Caddy::new("caddy")
@@ -40,7 +40,10 @@ fn probes_ask_for_the_public_name_unless_the_service_has_another() {
         (web(), "shop.example.com"),
         (web().probe_host("web.example.org"), "web.example.org"),
     ] {
-        let compiled = compiled(&behind_both(web.probe_with(ProbeTool::Curl), &[]));
+        let compiled = compiled(&behind_nginx_and_caddy(
+            web.probe_with(ProbeTool::Curl),
+            &[],
+        ));
         for file in ["readiness.sh", "docker-compose.yml"] {
             let text = read(&compiled, &format!("test/hosts/node-1/{file}"));
             assert!(text.contains(&format!("Host: {host}")), "{text}");
@@ -50,7 +53,8 @@ fn probes_ask_for_the_public_name_unless_the_service_has_another() {
 
 #[test]
 fn only_a_route_of_their_own_publishes_metrics() {
-    let hides = |paths| read(&compiled(&behind_both(web(), paths)), NGINX).contains("^/metrics");
+    let hides =
+        |paths| read(&compiled(&behind_nginx_and_caddy(web(), paths)), NGINX).contains("^/metrics");
     assert!(hides(&[]));
     assert!(hides(&["/met"]));
     assert!(!hides(&["/metrics"]));
@@ -58,7 +62,7 @@ fn only_a_route_of_their_own_publishes_metrics() {
 
 #[test]
 fn kubernetes_keeps_what_the_replaced_proxies_said() {
-    let mut cluster = behind_both(web(), &["/assets/"]).target("k3s");
+    let mut cluster = behind_nginx_and_caddy(web(), &["/assets/"]).target("k3s");
     cluster.omit(TargetFeature::Networks, "k3s");
     let compiled = compiled(&cluster);
     let pods = read(&compiled, "test/k3s/groups/web.yaml");

@@ -111,7 +111,7 @@ fn words(list: &Value) -> impl Iterator<Item = &str> {
 
 /// The base image of a Dockerfile's last stage, with what that stage adds. What `RUN` writes below a `VOLUME` does not count: the
 /// legacy builder discards it.
-fn built(dockerfile: &str) -> Row {
+fn built_image(dockerfile: &str) -> Row {
     let (stages, last) = dockerfile.rsplit_once("\nFROM ").expect("a base image");
     let base = last.lines().next().expect("a base image");
     let mut image = row(&base.parse().expect("an image")).clone();
@@ -148,7 +148,7 @@ fn containers(compiled: &Compiled) -> Vec<Container> {
         {
             let image = service["image"].as_str().expect("an image");
             let public = match dockerfiles.get(image) {
-                Some(dockerfile) => built(&format!("\n{dockerfile}")),
+                Some(dockerfile) => built_image(&format!("\n{dockerfile}")),
                 None if is_application(image) => continue,
                 None => row(&image.parse().expect("an image")).clone(),
             };
@@ -172,7 +172,7 @@ static CONTAINERS: LazyLock<Vec<Container>> = LazyLock::new(|| {
 
 /// Fails with everything that `find` says about any container.
 #[track_caller]
-fn none(find: impl Fn(&Container) -> Vec<String>) {
+fn assert_no_problems(find: impl Fn(&Container) -> Vec<String>) {
     assert!(CONTAINERS.len() > 100, "{} containers", CONTAINERS.len());
     let found = CONTAINERS.iter().flat_map(|container| {
         let found = find(container).into_iter();
@@ -206,7 +206,7 @@ fn every_pinned_image_is_in_the_table() {
 /// Containers have no capabilities, so permissions also bind root.
 #[test]
 fn every_new_volume_is_writable() {
-    none(|container| {
+    assert_no_problems(|container| {
         let (user, group) = container.user();
         let unwritable = container.volumes().filter_map(|path| {
             // Docker creates a missing mount point for root.
@@ -227,21 +227,21 @@ fn every_new_volume_is_writable() {
 
 #[test]
 fn no_container_leaves_an_anonymous_volume() {
-    none(|container| {
+    assert_no_problems(|container| {
         let tmpfs = container.texts("tmpfs");
         let tmpfs = tmpfs.filter_map(|mount| mount.split(':').next());
         let mounted: Vec<&str> = container.volumes().chain(tmpfs).collect();
         let declared = container.image.volumes.iter();
         let anonymous = declared.filter(|path| !mounted.contains(path));
-        let said = anonymous.map(|path| format!("nothing is mounted on its VOLUME {path}"));
-        said.collect()
+        let problems = anonymous.map(|path| format!("nothing is mounted on its VOLUME {path}"));
+        problems.collect()
     });
 }
 
 /// The kernel refuses to run a file with an effective capability that the container lacks.
 #[test]
 fn no_program_needs_a_file_capability_that_is_dropped() {
-    none(|container| {
+    assert_no_problems(|container| {
         let command = container.texts("entrypoint");
         let mut command = command.chain(container.texts("command"));
         let health = words(&container.service["healthcheck"]["test"]).nth(1);
@@ -257,14 +257,14 @@ fn no_program_needs_a_file_capability_that_is_dropped() {
                 (first.is_none() || run.any(|word| word.rsplit('/').next() == Some(**file)))
                     && !granted.any(|granted| granted.eq_ignore_ascii_case(needed))
             });
-        let said = dropped.map(|(file, needed)| format!("{file} needs {needed}"));
-        said.collect()
+        let problems = dropped.map(|(file, needed)| format!("{file} needs {needed}"));
+        problems.collect()
     });
 }
 
 #[test]
 fn no_health_check_leaves_zombies() {
-    none(|container| {
+    assert_no_problems(|container| {
         let check = Vec::from_iter(words(&container.service["healthcheck"]["test"])).join(" ");
         let has_busybox = ["alpine", "busybox"].contains(&container.image.system);
         let orphans = check.contains("wget") && check.contains("https://");

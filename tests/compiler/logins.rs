@@ -8,7 +8,7 @@ use crate::compiler::images::inventory;
 use crate::rules::site::{NODES, empty};
 
 /// A service on the first host, whose image is in a registry with a login.
-pub(crate) fn private(registry: &str, tag: &str) -> Cluster {
+pub(crate) fn private_image_service(registry: &str, tag: &str) -> Cluster {
     let mut cluster = empty().target("k3s");
     cluster.inventory = inventory(&[("app", &format!("{registry}/app:{tag}"))]);
     cluster.registry_login(registry, "robot$pull", "app-registry");
@@ -18,7 +18,7 @@ pub(crate) fn private(registry: &str, tag: &str) -> Cluster {
 
 #[test]
 fn a_login_changes_no_member_and_is_not_needed_locally() {
-    let mut cluster = private("registry.example.com", "1");
+    let mut cluster = private_image_service("registry.example.com", "1");
     let with = compiled(&cluster);
     cluster.logins.clear();
     let without = compiled(&cluster);
@@ -36,11 +36,11 @@ fn a_login_changes_no_member_and_is_not_needed_locally() {
 
 #[test]
 fn a_host_gets_only_the_passwords_of_the_images_that_it_pulls() {
-    let mut cluster = private("registry.example.com", "1");
+    let mut cluster = private_image_service("registry.example.com", "1");
     cluster.registry_login("docker.io", "team", "hub");
     cluster.add(Redis::new("cache").on([NODES[0]]));
     let compiled = compiled(&cluster);
-    let line = |member| Hosts::images(&compiled.plans["hosts"], "node-1", &[member]);
+    let line = |member| Hosts::prepare_images(&compiled.plans["hosts"], "node-1", &[member]);
     assert!(line("web-1").contains("APP_REGISTRY=") && !line("web-1").contains("HUB"));
     assert!(line("cache-1").contains("HUB=") && !line("cache-1").contains("APP_REGISTRY"));
 }
@@ -59,7 +59,7 @@ fn a_login_that_no_image_needs_is_a_warning() {
             "use one login",
         ),
     ] {
-        let mut cluster = private("registry.example.com", "1");
+        let mut cluster = private_image_service("registry.example.com", "1");
         cluster.registry_login(registry, "bot", "second");
         let message = format!("{:?}", found(&cluster));
         assert!(

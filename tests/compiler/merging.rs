@@ -102,7 +102,7 @@ fn branches_that_change_different_things_merge_and_are_fresh() {
             git(&format!("checkout --force --detach {one}")).unwrap();
             let merged = git(&format!("merge --no-edit {other}"));
             let merged = merged.map(|()| run(&[one, other], Mode::Check));
-            if merged != Ok(Outcome::Fresh) {
+            if merged != Ok(Outcome::UpToDate) {
                 failed.push(format!("{one} and {other}: {merged:?}"));
             }
         }

@@ -1,7 +1,7 @@
 //! The objects with which K3S runs a migration.
 
 use lurus_spec::prelude::*;
-use lurus_spec::targets::k3s::objects;
+use lurus_spec::targets::k3s::parse_objects;
 
 use crate::compiled::{compiled, read};
 use crate::rules::site::{NODES, empty};
@@ -24,7 +24,7 @@ fn the_pod_of_a_migration_reaches_the_database_and_gets_no_requests() {
     );
     let compiled = compiled(&cluster);
     let text = read(&compiled, "test/k3s/migrations/web.yaml");
-    let objects = objects(text).unwrap().unwrap();
+    let objects = parse_objects(text).unwrap().unwrap();
     let named = |kind: &str, name: &str| &objects[&(kind.to_owned(), name.to_owned())];
 
     let notes = &named("ConfigMap", "web.migration")["metadata"]["annotations"];

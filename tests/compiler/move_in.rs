@@ -2,7 +2,7 @@
 
 use lurus_spec::Compiled;
 use lurus_spec::prelude::*;
-use lurus_spec::targets::k3s::objects;
+use lurus_spec::targets::k3s::parse_objects;
 use serde_json::json;
 
 use crate::compiled::{compiled, read};
@@ -33,7 +33,7 @@ fn members_reach_the_source_only_while_it_is_described() {
                 );
             }
         }
-        let objects = objects(read(&compiled, MANIFEST)).unwrap().unwrap();
+        let objects = parse_objects(read(&compiled, MANIFEST)).unwrap().unwrap();
         let policy = &objects[&("NetworkPolicy".to_owned(), "pg".to_owned())]["spec"];
         let rule = json!({
             "to": [{"ipBlock": {"cidr": "192.0.2.7/32"}}],

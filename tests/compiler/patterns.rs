@@ -3,7 +3,7 @@
 use lurus_spec::guarantees::Guarantees;
 use lurus_spec::prelude::*;
 
-use super::guards::{configuration, findings, route, serving, shop, to, www};
+use super::guards::{cluster_serving, configuration, findings, http_endpoint, route, shop, www};
 use crate::compiled::{compiled, described, found, read};
 use crate::rules::site::{NODE_1, empty};
 
@@ -11,7 +11,7 @@ const LIST: &str = "allow 192.0.2.0/24; deny all;";
 const READS: &str = "limit_except GET { deny all; }";
 
 fn matching(pattern: &str) -> Route {
-    Route::matching(pattern, to("gate"))
+    Route::matching(pattern, http_endpoint("gate"))
 }
 
 fn admin() -> Route {
@@ -51,19 +51,24 @@ fn it_has_the_restrictions_of_the_prefixes_and_no_others() {
         (shop(), matching(r"\.php$"), "Error L0102"),
         (
             shop().with(admin()),
-            Route::matching("^/v1/", to("web")).directive("rewrite ^/v1/(.*) /$1 break;"),
+            Route::matching("^/v1/", http_endpoint("web"))
+                .directive("rewrite ^/v1/(.*) /$1 break;"),
             "Error L1259",
         ),
     ];
     for (host, route, expected) in cases {
         let host = host.with(route);
-        assert_eq!(findings(&serving([host.clone()])), expected, "{host}");
+        assert_eq!(
+            findings(&cluster_serving([host.clone()])),
+            expected,
+            "{host}"
+        );
     }
 }
 
 #[test]
 fn a_second_name_does_not_lead_around_a_guard() {
-    let php = |service| Route::matching(r"^/.*\.php$", to(service));
+    let php = |service| Route::matching(r"^/.*\.php$", http_endpoint(service));
     let other = || VirtualHost::new("www.example.com");
     for (first, second, expected) in [
         (
@@ -84,18 +89,23 @@ fn a_second_name_does_not_lead_around_a_guard() {
         ),
         (
             shop().with(admin()).with(php("gate")),
-            other().route("/", to("gate")),
+            other().route("/", http_endpoint("gate")),
             "Error L1263",
         ),
     ] {
         let about = format!("{first}, {second}");
-        assert_eq!(findings(&serving([first, second])), expected, "{about}");
+        assert_eq!(
+            findings(&cluster_serving([first, second])),
+            expected,
+            "{about}"
+        );
     }
 }
 
 #[test]
 fn it_publishes_neither_metrics_nor_an_endpoint_without_a_login() {
-    let mut cluster = serving([shop().with(Route::matching("^/[a-z]+$", to("api")))]);
+    let mut cluster =
+        cluster_serving([shop().with(Route::matching("^/[a-z]+$", http_endpoint("api")))]);
     let api = Service::new("api", ImageRef::new("app")).on([NODE_1]);
     cluster.add(api.port("http", 7000).metrics("/stats"));
     assert!(configuration(&cluster).contains("location ~* \"^/stats/?(;|$)\" {"));
@@ -103,7 +113,8 @@ fn it_publishes_neither_metrics_nor_an_endpoint_without_a_login() {
     let queries = |pattern| {
         let prometheus = Prometheus::new("prometheus").on([NODE_1]);
         let to = lurus_spec::model::Described::reference(&prometheus).queries();
-        let mut cluster = serving([shop().with(admin()).with(Route::matching(pattern, to))]);
+        let mut cluster =
+            cluster_serving([shop().with(admin()).with(Route::matching(pattern, to))]);
         cluster.add(prometheus);
         findings(&cluster).contains("L0707")
     };
@@ -114,7 +125,10 @@ fn it_publishes_neither_metrics_nor_an_endpoint_without_a_login() {
 fn an_edit_that_lets_somebody_in_weakens_the_guarantees() {
     let weakens = |before: VirtualHost, after: VirtualHost| {
         let [before, after] = [before, after].map(|host| {
-            Guarantees::parse(read(&compiled(&serving([host])), "test/guarantees.txt"))
+            Guarantees::parse(read(
+                &compiled(&cluster_serving([host])),
+                "test/guarantees.txt",
+            ))
         });
         after.changes_since(&before).iter().any(|it| it.weakens)
     };
@@ -144,20 +158,20 @@ fn only_nginx_has_it() {
     cluster.add(caddy.with(matching("^/a$")));
     assert_eq!(findings(&cluster), "Error L1251");
 
-    let on_k3s = || serving([shop().with(matching("^/a$"))]).target("k3s");
+    let on_k3s = || cluster_serving([shop().with(matching("^/a$"))]).target("k3s");
     let report = found(&on_k3s());
     assert!(format!("{report:?}").contains("does not support `.with(Route::matching(…))`"));
 }
 
 #[test]
 fn the_findings_of_other_spellings_lead_to_it() {
-    let help = |host| format!("{:?}", described(&serving([host])));
+    let help = |host| format!("{:?}", described(&cluster_serving([host])));
     assert!(help(shop().with(route("~ ^/a$"))).contains("Route::matching("));
     let location = shop().directive("location ~* [.]js$ { proxy_pass http://web.http; }");
     let advised = "(?i)^.*(?:[.]js$)";
     assert!(help(location).contains(advised));
-    let route = Route::matching(advised, to("web"));
-    assert_eq!(findings(&serving([shop().with(route)])), "");
+    let route = Route::matching(advised, http_endpoint("web"));
+    assert_eq!(findings(&cluster_serving([shop().with(route)])), "");
 }
 
 #[test]
@@ -180,10 +194,10 @@ fn a_directive_names_only_upstreams_that_exist() {
         ("http://$backend", false),
     ] {
         let host = shop().directive(format!("location @other {{ proxy_pass {address}; }}"));
-        let found = findings(&serving([host]));
+        let found = findings(&cluster_serving([host]));
         assert_eq!(found.contains("L1287"), is_missing, "{address}");
     }
-    let mut cluster = serving([]);
+    let mut cluster = cluster_serving([]);
     let own = Nginx::new("own").directive("upstream backend { server 192.0.2.1; }");
     cluster.add(own.serves(shop().directive("location @other { proxy_pass http://backend; }")));
     assert!(!findings(&cluster).contains("L1287"));

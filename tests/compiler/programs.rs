@@ -17,7 +17,7 @@ use crate::compiled::{SAMPLE, compiled};
 use crate::rules::site::{DATA, NODES, data, hosts, images};
 
 /// The programs of a system on which images are built.
-fn system(name: &str) -> BTreeSet<&'static str> {
+fn system_programs(name: &str) -> BTreeSet<&'static str> {
     let list = match name {
         "alpine" => include_str!("programs/alpine.txt"),
         "busybox" => include_str!("programs/busybox.txt"),
@@ -28,19 +28,19 @@ fn system(name: &str) -> BTreeSet<&'static str> {
 }
 
 /// The programs of public images, by their names without tags.
-static PUBLIC: LazyLock<BTreeMap<&str, BTreeSet<&str>>> = LazyLock::new(|| {
+static PUBLIC_IMAGE_PROGRAMS: LazyLock<BTreeMap<&str, BTreeSet<&str>>> = LazyLock::new(|| {
     let images = crate::compiler::images::table::ROWS.iter().map(|row| {
         let own = row.programs.iter().copied();
         (
             row.image,
-            system(row.system).into_iter().chain(own).collect(),
+            system_programs(row.system).into_iter().chain(own).collect(),
         )
     });
     images.collect()
 });
 
 /// The programs of Debian's packages that recipes install.
-const PACKAGES: &[(&str, &[&str])] = &[
+const PACKAGE_PROGRAMS: &[(&str, &[&str])] = &[
     ("curl", &["curl"]),
     ("openssl", &["openssl"]),
     ("pgbackrest", &["pgbackrest"]),
@@ -56,9 +56,9 @@ pub(crate) fn is_application(image: &str) -> bool {
 }
 
 /// What the image of a workload has; `None` if it is not ours to know.
-fn has(workload: &Workload) -> Option<BTreeSet<&str>> {
+fn image_programs(workload: &Workload) -> Option<BTreeSet<&str>> {
     let public = |image: &str| {
-        let programs = PUBLIC.get(image).cloned();
+        let programs = PUBLIC_IMAGE_PROGRAMS.get(image).cloned();
         programs.unwrap_or_else(|| panic!("images/public.tsv does not say what {image} has"))
     };
     let image = workload.image.repository();
@@ -73,7 +73,7 @@ fn has(workload: &Workload) -> Option<BTreeSet<&str>> {
     let mut programs = public(base);
     for line in dockerfile.lines() {
         let words: Vec<&str> = line.split([' ', '\'', '=']).collect();
-        let packages = PACKAGES
+        let packages = PACKAGE_PROGRAMS
             .iter()
             .filter(|(package, _)| words.contains(package));
         programs.extend(packages.flat_map(|(_, programs)| *programs));
@@ -105,28 +105,28 @@ fn script(file: &ConfigFile) -> Option<String> {
 }
 
 /// What a file calls.
-fn in_file(file: &ConfigFile) -> BTreeSet<String> {
+fn programs_in_file(file: &ConfigFile) -> BTreeSet<String> {
     match (&file.body, script(file)) {
-        (Body::Yaml(tree) | Body::Json(tree), _) => in_settings("", tree.node()),
-        (_, Some(text)) if file.name.ends_with(".py") => in_python(&text),
-        (_, Some(text)) => shell::in_script(&text),
+        (Body::Yaml(tree) | Body::Json(tree), _) => programs_in_settings("", tree.node()),
+        (_, Some(text)) if file.name.ends_with(".py") => programs_in_python(&text),
+        (_, Some(text)) => shell::programs_in_script(&text),
         (_, None) => BTreeSet::new(),
     }
 }
 
 /// The programs that settings name, such as `archive_command`.
-fn in_settings(key: &str, node: &Node) -> BTreeSet<String> {
+fn programs_in_settings(key: &str, node: &Node) -> BTreeSet<String> {
     match node {
         Node::Str(text) | Node::Block(text) if key.ends_with("command") => {
-            shell::in_script(&mask_symbols(&text.as_str().into()))
+            shell::programs_in_script(&mask_symbols(&text.as_str().into()))
         }
         Node::Seq(items) => items
             .iter()
-            .flat_map(|item| in_settings(key, item))
+            .flat_map(|item| programs_in_settings(key, item))
             .collect(),
         Node::Map(entries) => entries
             .iter()
-            .flat_map(|(key, value)| in_settings(key, value))
+            .flat_map(|(key, value)| programs_in_settings(key, value))
             .collect(),
         Node::Null | Node::Bool(_) | Node::Int(_) | Node::Str(_) | Node::Block(_) => {
             BTreeSet::new()
@@ -135,7 +135,7 @@ fn in_settings(key: &str, node: &Node) -> BTreeSet<String> {
 }
 
 /// The programs that a script of Python calls: words at the beginning of a command, if any image has such a program.
-fn in_python(script: &str) -> BTreeSet<String> {
+fn programs_in_python(script: &str) -> BTreeSet<String> {
     let lists = script.match_indices("[\"").filter(|(at, _)| {
         // `row["time"]` is no list.
         !script[..*at].ends_with(|c: char| c.is_alphanumeric() || ")]_".contains(c))
@@ -148,8 +148,12 @@ fn in_python(script: &str) -> BTreeSet<String> {
         program.map_or(line, |(_, name)| name).split('"').next()
     });
     let known = |word: &&str| {
-        PUBLIC.values().any(|programs| programs.contains(word))
-            || PACKAGES.iter().any(|(_, programs)| programs.contains(word))
+        PUBLIC_IMAGE_PROGRAMS
+            .values()
+            .any(|programs| programs.contains(word))
+            || PACKAGE_PROGRAMS
+                .iter()
+                .any(|(_, programs)| programs.contains(word))
     };
     words.filter(known).map(str::to_owned).collect()
 }
@@ -175,13 +179,13 @@ fn calls<'p>(plan: &'p Plan, workload: &'p Workload) -> Vec<(String, BTreeSet<St
     calls.extend(health.map(|health| ("its health check".to_owned(), args(&health.command))));
     let files = workload.all_config().flat_map(|folder| &folder.files);
     let files = files.filter(|file| !file.for_tools);
-    calls.extend(files.map(|file| (file.name.to_string(), in_file(file))));
-    let steps = plan.encrypted.values();
+    calls.extend(files.map(|file| (file.name.to_string(), programs_in_file(file))));
+    let steps = plan.encryption_states.values();
     let orders = steps.flat_map(|candidate| {
         candidate
-            .rising
+            .before_raising
             .iter()
-            .chain(&candidate.falling)
+            .chain(&candidate.before_lowering)
             .chain(&candidate.plaintext_clients)
     });
     for order in orders.filter(|order| {
@@ -194,11 +198,11 @@ fn calls<'p>(plan: &'p Plan, workload: &'p Workload) -> Vec<(String, BTreeSet<St
         calls.push(("a step of encryption".to_owned(), args));
     }
     for procedure in plan.operations.values().flatten() {
-        let acts = procedure.steps.iter().flat_map(|step| &step.actions);
-        for (name, act) in acts {
-            let args = if let MemberAction::Run(args) = act {
+        let actions = procedure.steps.iter().flat_map(|step| &step.actions);
+        for (name, action) in actions {
+            let args = if let MemberAction::Run(args) = action {
                 shell::programs_in_argv(args.iter().cloned())
-            } else if let MemberAction::Instead(command) = act {
+            } else if let MemberAction::RunOneOff(command) = action {
                 args(command)
             } else {
                 continue;
@@ -212,11 +216,13 @@ fn calls<'p>(plan: &'p Plan, workload: &'p Workload) -> Vec<(String, BTreeSet<St
 }
 
 /// What is called and missing, for every workload of every target.
-fn missing(compiled: &Compiled) -> BTreeSet<String> {
+fn missing_programs(compiled: &Compiled) -> BTreeSet<String> {
     let mut missing = BTreeSet::new();
     for plan in compiled.plans.values() {
         for workload in &plan.workloads {
-            let Some(has) = has(workload) else { continue };
+            let Some(has) = image_programs(workload) else {
+                continue;
+            };
             // Scripts read one another.
             let files = workload.all_config().flat_map(|folder| &folder.files);
             let scripts: Vec<String> = files.filter_map(script).collect();
@@ -280,7 +286,7 @@ fn every_program_that_is_called_is_in_its_image() {
     let own = compiled(&stores());
     let encrypted = compiled(&stores().encryption(Encryption::Required));
     let all = SAMPLE.iter().chain([&own, &encrypted]);
-    let missing: BTreeSet<String> = all.flat_map(missing).collect();
+    let missing: BTreeSet<String> = all.flat_map(missing_programs).collect();
     let missing = Vec::from_iter(missing);
     assert!(missing.is_empty(), "{}", missing.join("\n"));
 }
@@ -289,7 +295,7 @@ fn every_program_that_is_called_is_in_its_image() {
 #[test]
 fn built_images_run_as_the_user_that_they_have() {
     // Images of PostgreSQL on Debian create it with this number, and those on Alpine with 70.
-    const POSTGRES: (u32, u32) = (999, 999);
+    const POSTGRES_UID: (u32, u32) = (999, 999);
     let own = compiled(&stores());
     let plans = SAMPLE.iter().chain([&own]);
     let workloads = plans.flat_map(|compiled| compiled.plans.values());
@@ -303,7 +309,12 @@ fn built_images_run_as_the_user_that_they_have() {
         let user = dockerfile.lines().rfind(|line| line.starts_with("USER "));
         assert_eq!(user, Some("USER postgres"), "{}", workload.name);
         assert!(!dockerfile.contains("-alpine"), "{dockerfile}");
-        assert_eq!(workload.unprivileged, Some(POSTGRES), "{}", workload.name);
+        assert_eq!(
+            workload.unprivileged_user,
+            Some(POSTGRES_UID),
+            "{}",
+            workload.name
+        );
         found += 1;
     }
     assert!(found > 10, "only {found} images are built");

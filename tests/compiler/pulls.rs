@@ -37,7 +37,7 @@ fn check(cluster: &Cluster, is_pulled: bool) {
             .tree
             .iter()
             .filter(|(path, _)| path.as_str().starts_with(&start));
-        let services = files.flat_map(|(_, file)| ComposeFile::read(&file.text).unwrap().services);
+        let services = files.flat_map(|(_, file)| ComposeFile::parse(&file.text).unwrap().services);
         let services: Vec<_> = services.collect();
         assert!(services.iter().any(|(_, service)| service.is_built()));
         for (name, service) in services {
@@ -94,7 +94,7 @@ fn the_template_compiles_with_digests_and_builds_on_them() {
         for base in workload
             .build
             .iter()
-            .flat_map(lurus_spec::plan::Build::bases)
+            .flat_map(lurus_spec::plan::Build::base_images)
         {
             assert!(base.digest().is_some(), "{base}");
         }
@@ -106,7 +106,7 @@ fn no_host_builds_a_pushed_image() {
     let mut cluster = built_as("ghcr.io/lurus/patroni", None);
     let (before, site) = (compiled(&cluster), &cluster.inventory);
     let workloads = before.plans.values().flat_map(|plan| &plan.workloads);
-    let names = BTreeSet::from_iter(workloads.filter_map(|it| it.to_build().map(pushed_pin)));
+    let names = BTreeSet::from_iter(workloads.filter_map(|it| it.required_build().map(pushed_pin)));
     let pushed = names.iter().map(|name| {
         let image = format!("example.com/{name}:1@sha256:{}", "a".repeat(64));
         ImagePin::new(name.parse().unwrap(), image.parse().unwrap())

@@ -85,7 +85,7 @@ fn web() -> Service {
         .port("http", 8000)
 }
 
-const OF_SERVICES: [Setter<Service>; 13] = [
+const SERVICE_SETTERS: [Setter<Service>; 13] = [
     ("file", |it, text| {
         it.file(text, "a\n").file("/etc/a", "b\n")
     }),
@@ -122,7 +122,7 @@ fn host() -> VirtualHost {
     VirtualHost::new("b.example.com").route("/", web().reference().http())
 }
 
-const OF_EDGES: [Setter<Nginx>; 6] = [
+const EDGE_SETTERS: [Setter<Nginx>; 6] = [
     ("route", |it, text| {
         it.serves(host().route(text, web().reference().http()))
     }),
@@ -137,7 +137,7 @@ const OF_EDGES: [Setter<Nginx>; 6] = [
     }),
 ];
 
-const OF_DATABASES: [Setter<Patroni>; 4] = [
+const DATABASE_SETTERS: [Setter<Patroni>; 4] = [
     ("parameter", |it, text| it.parameter(text, text)),
     ("user", |it, text| it.user(SqlUser::new(text).reads("app"))),
     ("publication", |it, text| {
@@ -153,7 +153,7 @@ const OF_DATABASES: [Setter<Patroni>; 4] = [
 const CLUSTERS: [fn(&mut Round, &mut Cluster); 6] = [
     |round, cluster| {
         cluster.secret("token");
-        cluster.add(round.edit(web(), &OF_SERVICES));
+        cluster.add(round.edit(web(), &SERVICE_SETTERS));
     },
     |round, cluster| {
         let web = cluster.add(web());
@@ -161,7 +161,7 @@ const CLUSTERS: [fn(&mut Round, &mut Cluster); 6] = [
             .on([NODE_1])
             .certificate(Certificate::new("all").covers("*.example.com"));
         let edge = edge.serves(VirtualHost::new("a.example.com").route("/", web.http()));
-        let edge = cluster.add(round.edit(edge, &OF_EDGES));
+        let edge = cluster.add(round.edit(edge, &EDGE_SETTERS));
         cluster.keep(&edge, "k3s");
         let caddy = Caddy::new("caddy")
             .on([NODE_3])
@@ -173,7 +173,7 @@ const CLUSTERS: [fn(&mut Round, &mut Cluster); 6] = [
         let etcd = cluster.add(round.edit(Etcd::new("etcd").on([NODE_1]), &[]));
         cluster.keep(&etcd, "k3s");
         let pg = Patroni::new("pg").on([NODE_1]).etcd(&etcd).database("app");
-        cluster.add(round.edit(pg, &OF_DATABASES));
+        cluster.add(round.edit(pg, &DATABASE_SETTERS));
     },
     |round, cluster| {
         let pg = cluster.add(round.edit(Streaming::new("pg").on([NODE_1]).database("app"), &[]));

@@ -20,7 +20,7 @@ struct Parts {
 
 /// Ensures that a valid cluster with this change has findings with exactly these codes.
 #[track_caller]
-fn refuses(expected: &[&str], change: impl FnOnce(&mut Parts)) {
+fn assert_refused(expected: &[&str], change: impl FnOnce(&mut Parts)) {
     let mut parts = Parts {
         networks: vec![data()],
         hosts: hosts(),
@@ -48,7 +48,7 @@ fn refuses(expected: &[&str], change: impl FnOnce(&mut Parts)) {
 
 #[test]
 fn the_good_cluster_has_no_finding() {
-    refuses(&[], |_| {});
+    assert_refused(&[], |_| {});
 }
 
 #[test]
@@ -61,43 +61,43 @@ fn addresses() {
         (ip!("10.0.1.255"), "L0103"),
         (ip!("10.0.1.13"), "L0104"),
     ] {
-        refuses(&[code], |parts| parts.hosts[0].addresses[0].ip = first);
+        assert_refused(&[code], |parts| parts.hosts[0].addresses[0].ip = first);
     }
     let wide = Network::new(name!("wide"), cidr!("10.0.0.0/16"), ip!("10.0.0.1"));
-    refuses(&["L0105"], |parts| parts.networks.push(wide));
+    assert_refused(&["L0105"], |parts| parts.networks.push(wide));
 }
 
 #[test]
 fn members() {
     let [one, two, three] = NODES;
     let etcd = || Etcd::new("etcd");
-    refuses(&["L0201"], |parts| parts.etcd = etcd().on([one, two]));
+    assert_refused(&["L0201"], |parts| parts.etcd = etcd().on([one, two]));
     // Two members on one host also use the same ports.
-    refuses(&["L0202", "L0301"], |parts| {
+    assert_refused(&["L0202", "L0301"], |parts| {
         parts.etcd = etcd().on([one, two, two]);
     });
     let redis = |host| RedisCluster::new("redis").on(NODES).place(2, [two, host]);
-    refuses(&[], |parts| parts.redis = redis(three));
-    refuses(&["L0208"], |parts| parts.redis = redis(two));
+    assert_refused(&[], |parts| parts.redis = redis(three));
+    assert_refused(&["L0208"], |parts| parts.redis = redis(two));
 }
 
 #[test]
 fn ports() {
     let nats = |port: Port| Nats::new("nats").on(NODES).client_port(port);
-    refuses(&[], |parts| parts.nats = nats(port!(4333)));
+    assert_refused(&[], |parts| parts.nats = nats(port!(4333)));
     // etcd's port for clients, Patroni's REST API, a Redis, and the cluster bus of a Redis, which is never written down.
     for taken in [port!(2379), port!(8008), port!(7002), port!(17_002)] {
-        refuses(&["L0301"], |parts| parts.nats = nats(taken));
+        assert_refused(&["L0301"], |parts| parts.nats = nats(taken));
     }
     // No port left for the bus, and a port in the range that the system assigns to clients.
-    refuses(&["L0302", "L0303"], |parts| {
+    assert_refused(&["L0302", "L0303"], |parts| {
         parts.redis = RedisCluster::new("redis").on(NODES).port(port!(55_535));
     });
 }
 
 #[test]
 fn needs() {
-    refuses(&["L0401"], |parts| {
+    assert_refused(&["L0401"], |parts| {
         parts.patroni = |_| {
             let etcd = empty().add(Etcd::new("elsewhere"));
             Patroni::new("pg").on(NODES).etcd(&etcd).database("app")
@@ -107,13 +107,13 @@ fn needs() {
 
 #[test]
 fn sizes_and_times() {
-    refuses(&["L0501"], |parts| {
+    assert_refused(&["L0501"], |parts| {
         parts.patroni = |patroni| patroni.memory("14GiB");
     });
-    refuses(&["L0601"], |parts| {
+    assert_refused(&["L0601"], |parts| {
         parts.patroni = |patroni| patroni.ttl("30s").loop_wait("11s");
     });
-    refuses(&["L0503"], |parts| {
+    assert_refused(&["L0503"], |parts| {
         parts.haproxy = |haproxy| haproxy.write_connections(300);
     });
 }

@@ -53,7 +53,7 @@ pub(crate) fn edited<C: Component + Clone>(mut cluster: Cluster, edit: impl Fn(C
 }
 
 /// The files that are new or different.
-fn changed<'a>(before: &Compiled, after: &'a Compiled) -> Vec<(&'a str, &'a File)> {
+fn changed_files<'a>(before: &Compiled, after: &'a Compiled) -> Vec<(&'a str, &'a File)> {
     let files = after.tree.iter();
     let files = files.filter(|(path, file)| {
         before
@@ -81,7 +81,10 @@ fn a_tag_or_a_variable_changes_only_compose_files_and_the_settings() {
     for edit in [variable, tag] {
         let after = shop::clusters().into_iter().map(|one| compiled(&edit(one)));
         let after: Vec<Compiled> = after.collect();
-        let files = before.iter().zip(&after).flat_map(|(a, b)| changed(a, b));
+        let files = before
+            .iter()
+            .zip(&after)
+            .flat_map(|(a, b)| changed_files(a, b));
         let paths: Vec<&str> = files.map(|(path, _)| path).collect();
         assert_eq!(paths.len(), 8, "{paths:#?}");
     }
@@ -93,7 +96,10 @@ fn connection_files_are_written_on_request() {
     let before = compiled(&cluster);
     cluster.connection_files(&Service::new("web", ImageRef::new("web")).reference());
     let after = compiled(&cluster);
-    let paths: Vec<&str> = changed(&before, &after).iter().map(|it| it.0).collect();
+    let paths: Vec<&str> = changed_files(&before, &after)
+        .iter()
+        .map(|it| it.0)
+        .collect();
     let expected = [
         "shop-staging/hosts/staging/connections/web.env",
         "shop-staging/hosts/staging/connections/web.yml",
@@ -109,7 +115,7 @@ fn connection_files_are_written_on_request() {
 fn one_more_host_restarts_nothing_on_the_others() {
     for hosts in [4, 10, 51] {
         let (before, after) = (on_hosts(hosts - 1), on_hosts(hosts));
-        let mut files = changed(&before, &after);
+        let mut files = changed_files(&before, &after);
         files.retain(|(path, _)| !path.contains(&format!("/node-{hosts}/")));
         assert!(!files.is_empty());
         // The cost of this file depends on the key.

@@ -22,14 +22,14 @@ fn the_picture_that_it_shows_is_that_of_the_template() {
     const PICTURE: &str = "../docs/shop.svg";
     let shop = shop::clusters().remove(0);
     let checked = lurus_spec::check::check(&shop).unwrap();
-    let drawn =
+    let svg =
         lurus_spec::runbook::topology::topology_svg(&checked, &compiled(&shop).plans["hosts"]);
     // As for the snapshots of other tests.
     if std::env::var("INSTA_UPDATE").as_deref() == Ok("always") {
-        fs::write(PICTURE, &drawn).unwrap();
+        fs::write(PICTURE, &svg).unwrap();
     }
     assert!(
-        read(PICTURE) == drawn,
+        read(PICTURE) == svg,
         "the picture has changed: run this test with INSTA_UPDATE=always"
     );
 }

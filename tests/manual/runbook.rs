@@ -65,23 +65,23 @@ fn every_built_in_check_with_an_expected_output_declares_its_gate() {
 #[test]
 fn every_word_is_in_both_languages() {
     let mut missing: BTreeSet<String> = BTreeSet::new();
-    let mut look = |place: &str, localized: &Words| {
+    let mut check_words = |place: &str, localized: &Words| {
         if !localized.is_translated() {
             missing.insert(format!("{place}: {localized}"));
         }
     };
     for plan in plans() {
         for workload in &plan.workloads {
-            look("summary", &workload.summary);
+            check_words("summary", &workload.summary);
         }
         for secret in &plan.secrets {
-            look("secret", &secret.purpose);
+            check_words("secret", &secret.purpose);
         }
         for procedure in plan.operations.values().flatten() {
-            look("procedure", &procedure.title);
-            look("procedure", &procedure.explains);
+            check_words("procedure", &procedure.title);
+            check_words("procedure", &procedure.explanation);
             for step in &procedure.steps {
-                look("procedure", &step.says);
+                check_words("procedure", &step.description);
             }
         }
     }
@@ -101,8 +101,8 @@ fn pages(cluster: &str, target: &str) -> Vec<(&'static str, &'static str)> {
     let shared = ["README.md", "book/layout.md"].map(|page| format!("{cluster}/{page}"));
     let pages = files.filter(|(path, _)| {
         let path = path.as_str();
-        let is_there = path.starts_with(&own) || shared.iter().any(|page| page == path);
-        is_there && !path.ends_with(".zh.md")
+        let exists = path.starts_with(&own) || shared.iter().any(|page| page == path);
+        exists && !path.ends_with(".zh.md")
     });
     pages
         .map(|(path, page)| (path.as_str(), page.text.as_str()))
@@ -113,13 +113,16 @@ fn pages(cluster: &str, target: &str) -> Vec<(&'static str, &'static str)> {
 fn only_a_host_with_peers_is_replaced_by_a_rollout() {
     let staging = compiled(&shop::clusters()[1]);
     for (cluster, has_peers) in [(&*SHOP, true), (&staging, false)] {
-        let says = |text: &str| {
+        let contains_text = |text: &str| {
             let mut files = cluster.tree.iter();
             files.any(|(path, page)| path.as_str().contains("/book/") && page.text.contains(text))
         };
-        assert_eq!(says("If it is lost, install a new one"), has_peers);
-        assert_eq!(says("restores a host that was replaced"), has_peers);
-        assert_eq!(says("would start without any data"), !has_peers);
+        assert_eq!(contains_text("If it is lost, install a new one"), has_peers);
+        assert_eq!(
+            contains_text("restores a host that was replaced"),
+            has_peers
+        );
+        assert_eq!(contains_text("would start without any data"), !has_peers);
     }
 }
 

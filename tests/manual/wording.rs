@@ -10,7 +10,7 @@ use crate::compiled::{SAMPLE, SHOP, read};
 use crate::printed_by;
 
 /// Each retired phrase, and what to write instead. A word with innocent uses, such as "copy" or "log", does not belong here.
-const RETIRED: [(&str, &str); 31] = [
+const RETIRED_PHRASES: [(&str, &str); 31] = [
     ("anew", "again, or restart"),
     ("authorities", "CAs"),
     ("authority", "CA, or certificate authority"),
@@ -63,7 +63,7 @@ const RETIRED_IDENTIFIERS: [(&str, &str); 14] = [
 ];
 
 /// Proper terms that contain a retired word.
-const ALLOWED: [&str; 2] = ["certificate authority", "certificate authorities"];
+const ALLOWED_TERMS: [&str; 2] = ["certificate authority", "certificate authorities"];
 
 /// The text without its code spans, link targets and anchors.
 fn prose(text: &str) -> String {
@@ -104,19 +104,21 @@ fn words(text: &str) -> String {
 }
 
 /// Each use of a retired phrase, with the words around it.
-fn retired_in(text: &str) -> Vec<String> {
+fn find_retired_phrases(text: &str) -> Vec<String> {
     let mut words = words(text);
-    for term in ALLOWED {
+    for term in ALLOWED_TERMS {
         words = words.replace(term, "ca");
     }
     let mut found = Vec::new();
-    for (phrase, instead) in RETIRED {
+    for (phrase, replacement) in RETIRED_PHRASES {
         for (at, _) in words.match_indices(&format!(" {phrase} ")) {
             let before = words[..at].rmatch_indices(' ').nth(3);
             let around = words[before.map_or(0, |(start, _)| start)..].split_whitespace();
             let around: Vec<&str> = around.take(10).collect();
             let around = around.join(" ");
-            found.push(format!("\"{phrase}\" (write: {instead}) in \"{around}\""));
+            found.push(format!(
+                "\"{phrase}\" (write: {replacement}) in \"{around}\""
+            ));
         }
     }
     found
@@ -129,7 +131,7 @@ fn assert_no_retired_words(texts: Vec<(String, String)>) {
     let mut seen = BTreeSet::new();
     let mut found = Vec::new();
     for (place, text) in texts {
-        let new = retired_in(&text).into_iter();
+        let new = find_retired_phrases(&text).into_iter();
         let new = new.filter(|usage| seen.insert(usage.clone()));
         found.extend(new.map(|usage| format!("{place}: {usage}")));
     }
@@ -163,7 +165,7 @@ fn retired_words_are_found_in_prose_but_not_in_names() {
         "the authority's key",
         "```text\nA drill failed\n```",
     ] {
-        assert_eq!(retired_in(text).len(), 1, "{text}");
+        assert_eq!(find_retired_phrases(text).len(), 1, "{text}");
     }
     for text in [
         "We recommend the passphrase and the password.",
@@ -171,7 +173,7 @@ fn retired_words_are_found_in_prose_but_not_in_names() {
         "A certificate\nauthority signs [it](certificates.md#authority).",
         "<a id=\"drill\"></a>backups_drill_seconds",
     ] {
-        assert_eq!(retired_in(text), Vec::<String>::new(), "{text}");
+        assert_eq!(find_retired_phrases(text), Vec::<String>::new(), "{text}");
     }
 }
 
@@ -200,9 +202,9 @@ fn the_code_has_no_retired_identifiers() {
         let code = lines.flat_map(|line| line.split('"').step_by(2));
         let names = code.flat_map(|code| code.split(|c: char| !c.is_alphanumeric() && c != '_'));
         let names = BTreeSet::from_iter(names);
-        for (name, instead) in RETIRED_IDENTIFIERS {
+        for (name, replacement) in RETIRED_IDENTIFIERS {
             if names.contains(name) {
-                found.push(format!("{path}: `{name}` (write: {instead})"));
+                found.push(format!("{path}: `{name}` (write: {replacement})"));
             }
         }
     }

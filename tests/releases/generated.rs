@@ -86,7 +86,7 @@ fn the_template_of_0_7_upgrades_safely() {
 fn the_secrets_that_data_stores_are_known() {
     let compiled = lurus_spec::compile_plans(&(V0_1.clusters)()[0]).unwrap();
     let secrets = compiled.plans["local"].secrets.iter();
-    let stored = secrets.filter(|secret| secret.in_data);
+    let stored = secrets.filter(|secret| secret.is_stored_in_data);
     let names: Vec<&str> = stored.map(|secret| secret.name.as_str()).collect();
     let expected = [
         "grafana-admin-password",

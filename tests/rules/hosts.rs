@@ -13,7 +13,7 @@ pub(crate) fn l0910() -> Plan {
         cidr!("192.168.0.0/16"),
     ];
     // Sketches run nothing.
-    plan.declared.clear();
+    plan.declared_groups.clear();
     plan.workloads.clear();
     plan.flows.clear();
     plan.ingress.clear();

@@ -621,7 +621,7 @@ fn judge(code: &str, case: &Case) -> Report {
                     Check::Planned(check) => check(&plan, &mut report),
                     Check::Described(_)
                     | Check::Accepted(_)
-                    | Check::Beside(_)
+                    | Check::CrossCluster(_)
                     | Check::Deployed(_) => {}
                 }
             }

@@ -44,8 +44,8 @@ pub(crate) fn l1003() -> Plan {
     let mut task = streams.expect("a task").clone();
     task.name = checked("nats-users");
     task.members[0].name = checked("nats-users");
-    let declared = plan.declared[&checked("nats-streams")].clone();
-    plan.declared.insert(task.name.clone(), declared);
+    let declared = plan.declared_groups[&checked("nats-streams")].clone();
+    plan.declared_groups.insert(task.name.clone(), declared);
     task.kind = Kind::Task {
         after: vec![checked("nats-streams")],
     };

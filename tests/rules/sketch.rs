@@ -59,7 +59,7 @@ impl Sketch {
                 ports: Vec::new(),
                 memory: Size::mib(64),
                 memory_origin: name.origin.clone(),
-                copy_of: None,
+                replica_of: None,
                 origin: origin.clone(),
             })
             .collect();
@@ -179,8 +179,8 @@ impl Sketch {
     #[track_caller]
     pub(crate) fn copies(mut self, store: &str, losing: Duration, back_within: Duration) -> Self {
         let promise = Promise {
-            losing: Setting::new(losing, Origin::caller()),
-            decided_by: "copies",
+            rpo: Setting::new(losing, Origin::caller()),
+            rpo_option: "copies",
             rto: back_within,
             hosts: self.meta.hosts().to_vec(),
             pass: None,

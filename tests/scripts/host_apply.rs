@@ -77,7 +77,7 @@ fn each_change_gets_its_own_commands_or_a_refusal() {
             &["kill -HUP 1", "this changes the encryption of pg"],
         ),
     ];
-    decides(&cluster(app), &cases);
+    assert_decisions(&cluster(app), &cases);
 }
 
 #[test]
@@ -101,11 +101,11 @@ fn a_danger_to_data_is_refused_also_where_a_default_applied() {
         (with(None, "uploads", "key"), &["the volumes of web"]),
         (with(None, "files", "other"), &["the key WEB_KEY"]),
     ];
-    decides(&with(None, "files", "key"), &cases);
+    assert_decisions(&with(None, "files", "key"), &cases);
 }
 
 /// Each case has a part of each line that node-1 prints, if it runs `deployed`.
-fn decides(deployed: &Cluster, cases: &[(Cluster, &[&str])]) {
+fn assert_decisions(deployed: &Cluster, cases: &[(Cluster, &[&str])]) {
     let root = folder(&[]);
     write(deployed, &root.path().join("state/applied"));
     fs::write(root.path().join("settings.txt"), "").unwrap();
@@ -234,7 +234,7 @@ fn the_playbook_knows_a_checkout_that_is_behind() {
     fs::create_dir_all(&hosts).unwrap();
     let script = crate::compiled::read(&compiled, "test/hosts/commit.sh");
     fs::write(hosts.join("commit.sh"), script).unwrap();
-    let story = r#"
+    let scenario = r#"
         ask() { echo "$1: $(sh generated/test/hosts/commit.sh $deployed)"; }
         commit() { git add . && GIT_COMMITTER_DATE="@$1 +0000" git -c user.name=a -c user.email=a@example.com commit -qm "$2"; }
         deployed="$(printf %040d 0) 1 abc"; ask 'without git'
@@ -247,7 +247,7 @@ fn the_playbook_knows_a_checkout_that_is_behind() {
         echo 3 > generated/test/release && commit 1000000300 later; ask later
     "#;
     let mut shell = Command::new("sh");
-    shell.args(["-ec", story]).current_dir(root.path());
+    shell.args(["-ec", scenario]).current_dir(root.path());
     let output = shell
         .env("GIT_CONFIG_GLOBAL", "/dev/null")
         .output()

@@ -18,7 +18,7 @@ esac
 "#;
 
 /// Reads files with what the real one prints for a certificate, and refuses others.
-const OPENSSL: &str = r#"#!/bin/sh
+const MOCK_OPENSSL: &str = r#"#!/bin/sh
 for file; do :; done
 grep notAfter "$file"
 "#;
@@ -49,7 +49,7 @@ fn a_host_reports_what_was_changed_by_hand() {
         ("docker", MOCK_DOCKER),
         ("nft", "#!/bin/sh\ncat loaded\n"),
         ("unshare", "#!/bin/sh\ncat described\n"),
-        ("openssl", OPENSSL),
+        ("openssl", MOCK_OPENSSL),
         ("loaded", "table {\n\t\tiifname \"eth9\" accept\n}\n"),
         ("described", "table {\n\ttcp dport 22 accept\n}\n"),
         ("services", services.as_str()),
@@ -65,8 +65,8 @@ fn a_host_reports_what_was_changed_by_hand() {
     ] {
         fs::create_dir_all(own.join(path)).expect("a folder");
     }
-    let tells = host("system/etc/lurus-test/tell-differences");
-    let tells = tells.replace("/var/lib/lurus-test", &root);
+    let drift_script = host("system/etc/lurus-test/tell-differences");
+    let drift_script = drift_script.replace("/var/lib/lurus-test", &root);
     for (path, text) in [
         ("test/docker-compose.yml", ""),
         ("test/differences.sh", host("differences.sh")),
@@ -84,7 +84,7 @@ fn a_host_reports_what_was_changed_by_hand() {
             "test/provided/tls.d/a-1/tls.crt",
             "notAfter=Jan  2 03:04:06 2030 GMT\n",
         ),
-        ("tell", tells.as_str()),
+        ("tell", drift_script.as_str()),
     ] {
         fs::write(folder.path().join(path), text).expect("a file");
     }

@@ -19,7 +19,7 @@ const STATE: &str = "opt/lurus/test.state";
 const NEXT: &str = "opt/lurus/test.state/next";
 
 /// Answers as Debian 13 does, except where a file of the test says otherwise. It notes what it is told to change.
-const SYSTEM: &str = r#"#!/bin/sh
+const MOCK_SYSTEM: &str = r#"#!/bin/sh
 cd "$ROOT"
 for last; do :; done
 case "${0##*/} $*" in
@@ -39,35 +39,38 @@ esac
 "#;
 
 /// The root of a host, to which new files have come.
-struct Home(TempDir);
+struct MockHost(TempDir);
 
-impl Home {
+impl MockHost {
     /// `engine` is the body of the double of `docker`.
     fn new(engine: &str) -> Self {
         let programs = "dpkg-query dpkg apt-cache apt-get systemctl journalctl systemd-tmpfiles getent ufw nft iptables unshare ss sysctl flock setsid chronyc";
-        let mut programs: Vec<_> = programs.split(' ').map(|name| (name, SYSTEM)).collect();
+        let mut programs: Vec<_> = programs
+            .split(' ')
+            .map(|name| (name, MOCK_SYSTEM))
+            .collect();
         let engine = format!("#!/bin/sh\n{engine}\n");
         programs.push(("docker", &engine));
         let home = Self(folder(&programs));
         home.write("packages", "chrony\ncurl\nnftables\n");
         home.write("etc/hosts", "127.0.0.1 localhost\n");
         home.write("run/booted", "");
-        home.receives();
+        home.receive_files();
         home
     }
 
     /// Gets the generated files, as a rollout sends them.
-    fn receives(&self) {
-        self.receives_service(Service::new("web", ImageRef::new("app")));
+    fn receive_files(&self) {
+        self.receive_service_files(Service::new("web", ImageRef::new("app")));
     }
 
-    fn receives_service(&self, service: Service) {
+    fn receive_service_files(&self, service: Service) {
         let mut cluster = empty();
         cluster.add(service.on([NODES[0]]));
-        self.receives_of(&cluster);
+        self.receive_files_of(&cluster);
     }
 
-    fn receives_of(&self, cluster: &Cluster) {
+    fn receive_files_of(&self, cluster: &Cluster) {
         let compiled = compiled(cluster);
         let root = self.path().display();
         for (path, file) in compiled.tree.iter() {
@@ -129,19 +132,19 @@ impl Home {
 
     /// What its programs were told to change since the last call.
     fn take_changes(&self) -> String {
-        let told = self.text("told").unwrap_or_default();
+        let calls = self.text("told").unwrap_or_default();
         self.write("told", "");
-        told
+        calls
     }
 }
 
 /// A Docker with a new compose plugin, and the containers in the file `containers`.
-const DOCKER: &str =
+const MOCK_DOCKER: &str =
     r#"case $* in *version*) echo 2.26.1 ;; *Names*) cat "$ROOT/containers" ;; esac"#;
 
 #[test]
 fn files_are_replaced_and_the_older_ones_kept_until_all_is_done() {
-    let home = Home::new("");
+    let home = MockHost::new("");
     for (name, text) in [
         ("changed", "old"),
         ("config/gone", "1"),
@@ -158,7 +161,7 @@ fn files_are_replaced_and_the_older_ones_kept_until_all_is_done() {
         assert_eq!(mode.mode() & 0o777, 0o700, "{folder}");
     }
     home.write(&format!("{HOME}/dump.sql"), "not ours");
-    home.receives();
+    home.receive_files();
     home.write(&format!("{NEXT}/changed"), "new");
     let text = |name: &str| home.text(&format!("{HOME}/{name}"));
     // Whoever repeats it does not lose the files that the members were made from.
@@ -186,21 +189,21 @@ fn running_members_keep_their_programs_while_these_move_to_lib_and_back() {
     // With an own image, the files are where release 0.5 had them.
     let beside = super::shared_programs::cluster(|pg| pg.image(ImageRef::new("patroni")));
     let (old, new) = ("config/pg-1/pgbackrest/push.sh", "lib/pgbackrest/push.sh");
-    let home = Home::new("");
+    let home = MockHost::new("");
     let text = |name: &str| home.text(&format!("{HOME}/{name}"));
-    home.receives_of(&beside);
+    home.receive_files_of(&beside);
     home.write(&format!("{NEXT}/{old}"), "older");
     home.output_of("put");
     // After `put`, the operator has yet to restart the members.
     for word in ["take", "take", "put", "take"] {
-        home.receives_of(&shared);
+        home.receive_files_of(&shared);
         home.output_of(word);
         assert_eq!(text(old), Some(text(new).unwrap()), "{word}");
     }
     home.output_of("done");
     assert_eq!(text(old), None);
 
-    home.receives_of(&beside);
+    home.receive_files_of(&beside);
     home.output_of("take");
     assert!(text(new).is_some() && text("config/pg-1/pgbackrest/entrypoint.sh").is_some());
     home.output_of("done");
@@ -209,7 +212,7 @@ fn running_members_keep_their_programs_while_these_move_to_lib_and_back() {
 
 #[test]
 fn a_folder_of_the_same_name_is_left_alone() {
-    let home = Home::new(DOCKER);
+    let home = MockHost::new(MOCK_DOCKER);
     home.write("home/test/.env", "the only copy");
     home.write(&format!("{HOME}/notes"), "");
     assert!(
@@ -233,8 +236,8 @@ fn a_cpu_on_which_a_member_would_crash_is_refused() {
         let mut cluster = empty();
         cluster.inventory = crate::compiler::images::inventory(&[("clickhouse", &image)]);
         cluster.add(ClickHouse::new("logs").on([NODES[0]]));
-        let home = Home::new(DOCKER);
-        home.receives_of(&cluster);
+        let home = MockHost::new(MOCK_DOCKER);
+        home.receive_files_of(&cluster);
         home.write("proc/cpuinfo", cpuinfo);
         home.output_of("survey")
     };
@@ -256,7 +259,7 @@ fn a_cpu_on_which_a_member_would_crash_is_refused() {
 #[test]
 fn a_firewall_that_would_drop_the_cluster_is_refused_and_one_that_is_off_is_not() {
     let refused = |file: &str, text: &str| {
-        let home = Home::new(DOCKER);
+        let home = MockHost::new(MOCK_DOCKER);
         // Ubuntu's unit is active in any case.
         home.write("enabled", "ufw\n");
         home.write(file, text);
@@ -296,7 +299,7 @@ fn a_firewall_that_would_drop_the_cluster_is_refused_and_one_that_is_off_is_not(
 
 #[test]
 fn what_is_not_ours_is_named_first() {
-    let home = Home::new(DOCKER);
+    let home = MockHost::new(MOCK_DOCKER);
     home.write("packages", "systemd-timesyncd\n");
     home.write("containers", "wiki other\n");
     home.write("etc/sysctl.d/60-lurus-test.conf", "by hand");
@@ -321,11 +324,11 @@ fn what_is_not_ours_is_named_first() {
 #[test]
 fn packages_have_the_names_of_each_distribution_or_nothing_is_installed() {
     let installed = |candidates: &str| {
-        let home = Home::new("exit 1");
+        let home = MockHost::new("exit 1");
         home.write("candidates", candidates);
         let stderr = String::from_utf8(home.run(&["set-up"]).stderr).unwrap();
-        let told = home.take_changes();
-        let install = told.lines().find_map(|line| line.split_once(" install "));
+        let calls = home.take_changes();
+        let install = calls.lines().find_map(|line| line.split_once(" install "));
         assert!(install.is_none_or(|(options, _)| options.contains("DPkg::Lock::Timeout")));
         install.map_or(stderr, |(_, packages)| packages.to_owned())
     };
@@ -340,20 +343,20 @@ fn packages_have_the_names_of_each_distribution_or_nothing_is_installed() {
 
 #[test]
 fn a_set_up_that_stopped_in_the_middle_is_finished_by_the_next() {
-    let home = Home::new(DOCKER);
+    let home = MockHost::new(MOCK_DOCKER);
     home.write("broken", "");
     assert!(!home.succeeds(&["set-up"]));
     assert!(home.output_of("drift").contains("a set-up was interrupted"));
     fs::remove_file(home.path().join("broken")).unwrap();
     home.take_changes();
     home.output_of("set-up");
-    let told = home.take_changes();
+    let calls = home.take_changes();
     for text in [
         "daemon-reload",
         "reload-or-restart chrony",
         "restart docker",
     ] {
-        assert!(told.contains(text), "{told}");
+        assert!(calls.contains(text), "{calls}");
     }
     home.output_of("set-up");
     assert!(!home.take_changes().contains("restart"));
@@ -364,8 +367,8 @@ fn a_set_up_that_stopped_in_the_middle_is_finished_by_the_next() {
 fn timers_start_at_the_end_of_a_rollout_and_at_once_without_one() {
     const STARTED: &str = "enable --now lurus-test-report.timer";
     for is_rollout in [true, false] {
-        let home = Home::new(DOCKER);
-        home.receives_service(Service::new("report", ImageRef::new("app")).schedule("03:00"));
+        let home = MockHost::new(MOCK_DOCKER);
+        home.receive_service_files(Service::new("report", ImageRef::new("app")).schedule("03:00"));
         if is_rollout {
             home.write(&format!("{STATE}/lock/by"), "somebody\n");
         }
@@ -380,7 +383,7 @@ fn timers_start_at_the_end_of_a_rollout_and_at_once_without_one() {
 
 #[test]
 fn a_firewall_that_is_not_loaded_is_not_confirmed() {
-    let home = Home::new(DOCKER);
+    let home = MockHost::new(MOCK_DOCKER);
     home.output_of("set-up");
     assert!(!home.succeeds(&["reached"]));
     assert_eq!(home.text("etc/nftables.conf"), None);
@@ -391,7 +394,7 @@ fn a_firewall_that_is_not_loaded_is_not_confirmed() {
 
 #[test]
 fn what_is_no_longer_described_is_stopped_and_removed() {
-    let home = Home::new(DOCKER);
+    let home = MockHost::new(MOCK_DOCKER);
     home.output_of("set-up");
     let ours = home.text("etc/sysctl.d/60-lurus-test.conf").unwrap();
     let mut listed = home.text(&format!("{STATE}/system")).unwrap();
@@ -406,8 +409,8 @@ fn what_is_no_longer_described_is_stopped_and_removed() {
     home.write(&format!("{STATE}/system"), &listed);
     home.write(&format!("{STATE}/units"), "chrony\nkeepalived\n");
     home.output_of("set-up");
-    let told = home.take_changes();
-    let stopped = told
+    let calls = home.take_changes();
+    let stopped = calls
         .lines()
         .filter_map(|line| line.strip_prefix("systemctl disable --quiet --now "));
     assert_eq!(stopped.collect::<Vec<_>>(), ["keepalived", "a.timer"]);
@@ -418,10 +421,10 @@ fn what_is_no_longer_described_is_stopped_and_removed() {
 
 #[test]
 fn a_member_that_does_not_get_ready_ends_the_rollout() {
-    let ready = Home::new("echo web-1:running:healthy:0; echo form:exited::0");
+    let ready = MockHost::new("echo web-1:running:healthy:0; echo form:exited::0");
     assert!(ready.succeeds(&["wait", "0", "web-1", "form"]));
     for state in ["running:unhealthy:0", "exited::1", "restarting::1"] {
-        let late = Home::new(&format!("echo 'web-1:{state}'"));
+        let late = MockHost::new(&format!("echo 'web-1:{state}'"));
         assert!(!late.succeeds(&["wait", "0", "web-1"]), "{state}");
     }
 }
@@ -433,14 +436,14 @@ fn an_image_that_cannot_be_had_ends_the_rollout() {
             "case $* in *config*) echo app:1 ;; 'image inspect'*) {has} ;; *pull*|*build*) exit 1 ;; esac"
         )
     };
-    assert!(Home::new(&engine("true")).succeeds(&["images", "web-1"]));
-    assert!(!Home::new(&engine("exit 1")).succeeds(&["images", "web-1"]));
+    assert!(MockHost::new(&engine("true")).succeeds(&["images", "web-1"]));
+    assert!(!MockHost::new(&engine("exit 1")).succeeds(&["images", "web-1"]));
 }
 
 #[test]
 fn a_host_whose_containers_cannot_send_signals_is_refused() {
     // The first image has no shell.
-    let home = Home::new(
+    let home = MockHost::new(
         r#"cd "$ROOT"; for script; do :; done; case $* in
             *--images*) printf '%s\n' a:1 b:1 ;;
             run*a:1*) exit 127 ;;
@@ -482,7 +485,7 @@ fn a_host_whose_containers_cannot_send_signals_is_refused() {
 
 #[test]
 fn an_image_that_a_rebuild_has_replaced_is_removed_once_it_is_unused() {
-    let home = Home::new(
+    let home = MockHost::new(
         r#"cd "$ROOT"; case $* in
             'image inspect'*) cat built ;;
             *dangling*) printf '%s\n' sha256:old sha256:foreign ;;
@@ -495,7 +498,7 @@ fn an_image_that_a_rebuild_has_replaced_is_removed_once_it_is_unused() {
     }
     for (used, removed) in [("yes", None), ("", Some("sha256:old\n"))] {
         home.write("used", used);
-        home.receives();
+        home.receive_files();
         home.output_of("put");
         assert_eq!(home.text("removed").as_deref(), removed);
     }
@@ -503,7 +506,7 @@ fn an_image_that_a_rebuild_has_replaced_is_removed_once_it_is_unused() {
 
 #[test]
 fn a_newer_compose_outdates_no_container_and_hides_no_change() {
-    let home = Home::new(
+    let home = MockHost::new(
         r#"case $* in
             *--hash*) echo web-1 new ;;
             *config-hash*) echo web-1 old 2.26.1 ;;
@@ -511,7 +514,7 @@ fn a_newer_compose_outdates_no_container_and_hides_no_change() {
         esac"#,
     );
     let put = |limit: &str, secrets: &str| {
-        home.receives();
+        home.receive_files();
         let web = format!("  web-1:\n    mem_limit: {limit}\n    command: \"${{A:?hint}}\"\n");
         let file = format!("services:\n{web}  other:\n    command: {secrets:?}\n");
         home.write(&format!("{NEXT}/docker-compose.yml"), &file);
@@ -550,25 +553,25 @@ fn on_hosts(hosts: u16) -> Cluster {
 
 #[test]
 fn chrony_learns_of_a_new_time_server_without_a_restart() {
-    let home = Home::new(DOCKER);
-    home.receives_of(&on_hosts(3));
+    let home = MockHost::new(MOCK_DOCKER);
+    home.receive_files_of(&on_hosts(3));
     home.output_of("set-up");
     home.take_changes();
-    home.receives_of(&on_hosts(4));
+    home.receive_files_of(&on_hosts(4));
     home.output_of("set-up");
-    let told = home.take_changes();
-    assert!(told.contains("chronyc reload sources"), "{told}");
-    assert!(!told.contains("restart"), "{told}");
+    let calls = home.take_changes();
+    assert!(calls.contains("chronyc reload sources"), "{calls}");
+    assert!(!calls.contains("restart"), "{calls}");
     assert!(home.text("etc/hosts").unwrap().contains(" node-4 "));
 }
 
 #[test]
 fn the_hosts_of_a_large_cluster_get_their_names_from_one_file() {
-    let (home, cluster) = (Home::new(DOCKER), on_hosts(51));
-    home.receives_of(&cluster);
+    let (home, cluster) = (MockHost::new(MOCK_DOCKER), on_hosts(51));
+    home.receive_files_of(&cluster);
     let (compiled, path) = (compiled(&cluster), "test/hosts/names.txt");
     home.write(&format!("generated/{path}"), read(&compiled, path));
-    let line = Hosts::name_hosts(&compiled.plans["hosts"], "node-1").unwrap();
+    let line = Hosts::update_etc_hosts(&compiled.plans["hosts"], "node-1").unwrap();
     let line = line.strip_prefix("ssh node-1 sudo sh /").unwrap();
     let mut shell = Command::new("sh");
     shell.args(["-c", &format!("sh {line} && sh {line}")]);
@@ -584,7 +587,7 @@ fn the_hosts_of_a_large_cluster_get_their_names_from_one_file() {
 
 #[test]
 fn a_host_sets_modes_itself_and_repairs_only_its_own_files() {
-    let home = Home::new(DOCKER);
+    let home = MockHost::new(MOCK_DOCKER);
     let chmod = |path: String, mode| {
         fs::set_permissions(home.path().join(path), fs::Permissions::from_mode(mode)).unwrap()
     };
@@ -623,7 +626,7 @@ fn a_host_sets_modes_itself_and_repairs_only_its_own_files() {
 
 #[test]
 fn an_image_of_another_architecture_is_refused_unless_it_can_run() {
-    let home = Home::new(
+    let home = MockHost::new(
         r#"case $1 in version) echo amd64 ;; compose) echo web:1 ;; *) cat "$ROOT/docker-$1" ;; esac"#,
     );
     let check = ["check-architecture", "web-1"];
@@ -649,9 +652,9 @@ fn an_image_of_another_architecture_is_refused_unless_it_can_run() {
 
 #[test]
 fn files_that_another_tool_has_copied_do_not_count_as_loaded() {
-    let home = Home::new("case $* in 'ps --quiet'*) echo 1f ;; esac");
+    let home = MockHost::new("case $* in 'ps --quiet'*) echo 1f ;; esac");
     let send = |text: &str| {
-        home.receives();
+        home.receive_files();
         home.write(&format!("{NEXT}/config/a"), text);
     };
     let kept = |copy: &str| home.text(&format!("{STATE}/{copy}/config/a")).unwrap();
@@ -670,14 +673,14 @@ fn files_that_another_tool_has_copied_do_not_count_as_loaded() {
 
 #[test]
 fn an_issued_certificate_outlives_the_folder_of_the_cluster() {
-    let (home, served) = (Home::new(""), format!("{HOME}/provided/web/served.pem"));
+    let (home, served) = (MockHost::new(""), format!("{HOME}/provided/web/served.pem"));
     let mut cluster = empty();
     let web = Service::new("web", ImageRef::new("app")).port("http", 8000);
     let web = cluster.add(web.on([NODES[0]]));
     let site = VirtualHost::new("a.example.com").route("/", web.http());
     let edge = Nginx::new("edge").on([NODES[0]]).serves(site);
     cluster.add(edge.acme(Certificate::new("web").covers("a.example.com")));
-    home.receives_of(&cluster);
+    home.receive_files_of(&cluster);
     fs::create_dir_all(home.path().join(NEXT).join("provided/web")).unwrap();
     // Release 0.5 has it here.
     home.write(&served, "issued");
@@ -691,9 +694,9 @@ fn an_issued_certificate_outlives_the_folder_of_the_cluster() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_member_is_started_from_older_files_only_if_they_were_replaced() {
-    let home = Home::new(r#"case $* in *" up "*) echo "$*" >> "$ROOT/started" ;; esac"#);
+    let home = MockHost::new(r#"case $* in *" up "*) echo "$*" >> "$ROOT/started" ;; esac"#);
     home.output_of("put");
-    home.receives();
+    home.receive_files();
     assert!(home.succeeds(&["revert", "web-1"]));
     assert_eq!(home.text("started"), None);
     home.output_of("take");

@@ -9,7 +9,7 @@ use crate::doubles::{folder, shell};
 use crate::rules::site::{NODES, empty};
 
 /// Writes down what it is told. The timer of `paused` is disabled.
-const SYSTEMCTL: &str = r#"#!/bin/sh
+const MOCK_SYSTEMCTL: &str = r#"#!/bin/sh
 case $* in *is-enabled*paused*) exit 1 ;; *is-enabled*) exit ;; esac
 echo "$*" >> told
 "#;
@@ -42,7 +42,7 @@ fn script(name: &str, folder: &str) -> String {
 #[test]
 fn a_timer_starts_without_the_past_and_a_paused_one_stays_paused() {
     let folder = folder(&[
-        ("systemctl", SYSTEMCTL),
+        ("systemctl", MOCK_SYSTEMCTL),
         ("stamp-lurus-test-report.timer", ""),
         ("stamp-lurus-test-paused.timer", ""),
     ]);
@@ -55,10 +55,10 @@ fn a_timer_starts_without_the_past_and_a_paused_one_stays_paused() {
     assert!(output.status.success(), "{output:?}");
     let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
     assert_eq!(stdout, "lurus-test-paused.timer stays paused\n");
-    let told = fs::read_to_string(folder.path().join("told")).expect("what systemd was told");
+    let calls = fs::read_to_string(folder.path().join("told")).expect("what systemd was told");
     let started = [&timers[0], &timers[2]]
         .map(|timer| format!("stop {timer}\nclean --what=state {timer}\nenable --now {timer}\n"));
-    assert_eq!(told, started.concat());
+    assert_eq!(calls, started.concat());
 }
 
 /// Each boot would create its file of metrics again, with the time of the boot, and `TaskLate` would fire for ever.
@@ -66,7 +66,7 @@ fn a_timer_starts_without_the_past_and_a_paused_one_stays_paused() {
 fn nothing_is_left_of_a_task_that_moved_to_another_host() {
     let line = |folder: &str, task: &str| format!("f {folder}/{task}.prom 0644 root root - 0\n");
     let folder = folder(&[
-        ("systemctl", SYSTEMCTL),
+        ("systemctl", MOCK_SYSTEMCTL),
         ("docker", MOCK_DOCKER),
         ("compose.yml", ""),
     ]);
@@ -86,10 +86,10 @@ fn nothing_is_left_of_a_task_that_moved_to_another_host() {
         lines[1..].concat()
     );
     assert!(!folder.path().join("moved.prom").exists());
-    let told = fs::read_to_string(folder.path().join("told")).expect("what systemd was told");
+    let calls = fs::read_to_string(folder.path().join("told")).expect("what systemd was told");
     let timer = "lurus-test-moved.timer";
     assert_eq!(
-        told,
+        calls,
         format!("disable --now {timer}\nclean --what=state {timer}\n")
     );
 }

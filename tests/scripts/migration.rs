@@ -10,7 +10,7 @@ use crate::doubles::{folder, shell};
 use crate::rules::site::{NODES, empty};
 
 /// The file `container` has what `inspect` prints. A new container is in the state that the file `outcome` names.
-const DOCKER: &str = r#"#!/bin/sh
+const MOCK_DOCKER: &str = r#"#!/bin/sh
 case $* in
     'ps --all'*) [ ! -e container ] || echo id ;;
     'image inspect'*) echo image ;;
@@ -29,7 +29,7 @@ esac
 const WORDS: [&str; 5] = ["--all", "$HOME", "it's \"`id`\"", "a; b\\", "{{c}} *"];
 
 /// The script of `local` in a folder with these files.
-fn prepared(timeout: &str, files: &[(&str, &str)]) -> TempDir {
+fn prepare_folder(timeout: &str, files: &[(&str, &str)]) -> TempDir {
     let mut cluster = empty();
     let web = Service::new("web", ImageRef::new("app")).on([NODES[0]]);
     cluster.add(web.migrate(WORDS).migrate_timeout(timeout));
@@ -37,7 +37,7 @@ fn prepared(timeout: &str, files: &[(&str, &str)]) -> TempDir {
     let script = read(&compiled, "test/local/migrate-web.sh");
     // No process may outlive the test.
     let own = [
-        ("docker", DOCKER),
+        ("docker", MOCK_DOCKER),
         ("nohup", "#!/bin/sh\n"),
         ("migrate.sh", script),
     ];
@@ -55,7 +55,7 @@ fn run(folder: &TempDir) -> (Option<String>, String) {
 
 #[test]
 fn the_words_of_a_migration_arrive_as_they_are() {
-    let (failure, runs) = run(&prepared("5m", &[("outcome", "exited 0")]));
+    let (failure, runs) = run(&prepare_folder("5m", &[("outcome", "exited 0")]));
     assert_eq!(failure, None);
     let words = format!("\nweb_migration\n{}\n", WORDS.join("\n"));
     assert!(runs.ends_with(&words), "{runs}");
@@ -63,7 +63,7 @@ fn the_words_of_a_migration_arrive_as_they_are() {
 
 #[test]
 fn a_migration_that_hangs_is_killed() {
-    let (failure, _) = run(&prepared("1s", &[("outcome", "running 0")]));
+    let (failure, _) = run(&prepare_folder("1s", &[("outcome", "running 0")]));
     let failure = failure.expect("it fails");
     assert!(failure.contains("its log\n"), "{failure}");
     assert!(failure.contains("was killed after 1s"), "{failure}");
@@ -84,8 +84,8 @@ fn a_migration_that_was_left_behind_counts_only_for_its_release() {
         if found != then {
             files.push(("next", next.as_str()));
         }
-        let (failure, runs) = run(&prepared("5m", &files));
-        let seen = (!runs.is_empty(), failure.is_some());
-        assert_eq!(seen, (starts, fails), "{found}, {then}, {release}");
+        let (failure, runs) = run(&prepare_folder("5m", &files));
+        let actual = (!runs.is_empty(), failure.is_some());
+        assert_eq!(actual, (starts, fails), "{found}, {then}, {release}");
     }
 }

@@ -70,10 +70,10 @@ fn member(config: &str, own: &str, timelines: &[u32]) -> TempDir {
 }
 
 fn decision(config: &str, own: &str, timelines: &[u32]) -> String {
-    printed(&mut shell(&member(config, own, timelines), "decide.sh"))
+    script_output(&mut shell(&member(config, own, timelines), "decide.sh"))
 }
 
-fn printed(script: &mut Command) -> String {
+fn script_output(script: &mut Command) -> String {
     let output = script.output().unwrap();
     String::from_utf8(output.stdout).unwrap().trim().to_owned()
 }
@@ -95,7 +95,7 @@ fn a_former_primary_needs_answers_about_the_timeline_that_it_has_missed() {
 #[test]
 fn a_forced_failover_ends_the_wait() {
     let alone = member(CONFIG, FORMER_PRIMARY, &[]);
-    let decision = printed(shell(&alone, "decide.sh").env("FORCED", "yes"));
+    let decision = script_output(shell(&alone, "decide.sh").env("FORCED", "yes"));
     assert_eq!(decision, "promotes after 30 s");
 }
 
@@ -107,7 +107,7 @@ fn a_slow_patroni_does_not_skip_the_check() {
         ("60", ": 6", "declines after 0 s"),
     ] {
         let slow = member(&CONFIG.replace(": 6", timeline), FORMER_PRIMARY, &[]);
-        let decision = printed(shell(&slow, "decide.sh").env("LATENCY", latency));
+        let decision = script_output(shell(&slow, "decide.sh").env("LATENCY", latency));
         assert_eq!(decision, expected, "{latency} s, last timeline{timeline}");
     }
 }
@@ -133,7 +133,7 @@ fn a_restored_member_is_promoted_although_the_store_has_no_settings() {
         if forced {
             fs::write(restored.path().join("forced-failover"), "").unwrap();
         }
-        printed(&mut shell(&restored, "decide.sh"))
+        script_output(&mut shell(&restored, "decide.sh"))
     };
     fs::remove_file(restored.path().join("config")).unwrap();
     assert_eq!(decision(false), "promotes after 0 s");
@@ -148,12 +148,12 @@ fn new_members_wait_for_a_primary_or_for_a_majority_that_elects_one() {
     const HAS_QUORUM: &str =
         include_str!("../../lurus-spec/src/product/postgres/patroni/has-quorum.sh");
     // A member's address is its HTTP status.
-    const CURL: &str = r#"#!/bin/sh
+    const MOCK_CURL: &str = r#"#!/bin/sh
 for url; do :; done
 case $url in */cluster) cat cluster ;; *) echo "${url%/leader}" ;; esac
 "#;
     let status = |members: Option<&[(&str, &str)]>| {
-        let folder = folder(&[("has-quorum.sh", HAS_QUORUM), ("curl", CURL)]);
+        let folder = folder(&[("has-quorum.sh", HAS_QUORUM), ("curl", MOCK_CURL)]);
         if let Some(members) = members {
             let members = members.iter().map(|(role, status)| {
                 format!(r#"{{"role": "{role}", "api_url": "{status}/patroni"}}"#)

@@ -8,13 +8,13 @@ use crate::doubles::{folder, shell};
 const START: &str = include_str!("../../lurus-spec/src/product/postgres/common/files/start.sh");
 
 /// Counts its runs. The third one ends whoever starts it, so that no process is left behind.
-const KEEP: &str = r#"echo run >>runs
+const MOCK_KEEP: &str = r#"echo run >>runs
 if [ "$(wc -l <runs)" -ge 3 ]; then kill "$PPID"; fi
 exit 1
 "#;
 
 /// Ends after the third run, or after ten seconds.
-const SERVER: &str = r#"#!/bin/sh
+const MOCK_SERVER: &str = r#"#!/bin/sh
 tries=200
 while [ "$(wc -l <runs)" -lt 3 ] && [ "$tries" -gt 0 ]; do
   tries=$((tries - 1))
@@ -28,8 +28,8 @@ fn the_loop_beside_a_member_begins_again_when_it_ends() {
     let folder = folder(&[
         ("start.sh", start.as_str()),
         ("member.sh", "volume=none\nmembers() { echo members; }\n"),
-        ("keep.sh", KEEP),
-        ("server", SERVER),
+        ("keep.sh", MOCK_KEEP),
+        ("server", MOCK_SERVER),
         ("sleep", "#!/bin/sh\n"),
         ("runs", ""),
     ]);
@@ -39,7 +39,8 @@ fn the_loop_beside_a_member_begins_again_when_it_ends() {
     assert_eq!(runs.lines().count(), 3);
 }
 
-const ROOM: &str = include_str!("../../lurus-spec/src/product/postgres/common/files/room.sh");
+const ROOM_SCRIPT: &str =
+    include_str!("../../lurus-spec/src/product/postgres/common/files/room.sh");
 
 /// A member whose disk has so much room at one look after the other. The server does not answer at the third one.
 const POLLS: &str = r#"volume=. data=.
@@ -56,7 +57,7 @@ done
 #[test]
 fn a_server_gets_the_room_that_was_kept_and_refuses_writes_until_there_is_more() {
     let folder = folder(&[
-        ("room.sh", ROOM),
+        ("room.sh", ROOM_SCRIPT),
         ("looks.sh", POLLS),
         (
             "df",
@@ -95,13 +96,16 @@ fn only_one_run_changes_roles_at_a_time() {
     assert_eq!(output, "begins\nends\nbegins\nends\n");
 }
 
-const KEPT: &str = include_str!("../../lurus-spec/src/product/postgres/common/files/keep.sh");
+const KEEP_SCRIPT: &str =
+    include_str!("../../lurus-spec/src/product/postgres/common/files/keep.sh");
 
 /// A primary that could not reach the archive, and then stopped, never sends the rest of its log: a replica does not archive. The next
 /// primary has this part too, and PostgreSQL has marked it as sent there.
 #[test]
 fn a_new_primary_sends_the_log_again_that_the_former_one_may_not_have_sent() {
-    let (_, function) = KEPT.split_once("send_again() {").expect("a function");
+    let (_, function) = KEEP_SCRIPT
+        .split_once("send_again() {")
+        .expect("a function");
     let (function, _) = function.split_once("\n}\n").expect("its end");
     let script = format!(
         "volume=. data=.\nsql() {{ echo 0000000B; }}\nsend_again() {{{function}\n}}\nsend_again\nls pg_wal/archive_status\n\

@@ -12,7 +12,7 @@ const COMPARE: &str = include_str!("../../lurus-spec/src/product/redis/common/co
 
 /// Whether the password was changed in this way by a server with its own password, what the server was told, and what is left for
 /// its next start.
-fn changed(how: &str, own: &str) -> (bool, String, Option<String>) {
+fn change_password(how: &str, own: &str) -> (bool, String, Option<String>) {
     let script = redis_script(PASSWORD)
         .replace("/etc/redis/", "")
         .replace("/data/", "");
@@ -41,13 +41,17 @@ fn changed(how: &str, own: &str) -> (bool, String, Option<String>) {
 fn both_passwords_work_until_all_servers_have_the_new_one() {
     let [next, last] = ["the next", "the last"].map(|password| digest(password.as_bytes()));
     let both = format!("#{next} #{last}");
-    let told = |rules: &str| format!("-h 10.0.1.11 -p 7001\nacl setuser default {rules}\n");
-    let expected = (true, told(&both), Some(both.clone() + "\n"));
-    assert_eq!(changed("both", "the last"), expected);
-    let only = told(&format!("resetpass #{next}"));
-    assert_eq!(changed("new", "the next"), (true, only, None));
+    let expected_commands =
+        |rules: &str| format!("-h 10.0.1.11 -p 7001\nacl setuser default {rules}\n");
+    let expected = (true, expected_commands(&both), Some(both.clone() + "\n"));
+    assert_eq!(change_password("both", "the last"), expected);
+    let only = expected_commands(&format!("resetpass #{next}"));
+    assert_eq!(change_password("new", "the next"), (true, only, None));
     // This server was not recreated: it would be locked out of itself.
-    assert_eq!(changed("new", "the last"), (false, String::new(), None));
+    assert_eq!(
+        change_password("new", "the last"),
+        (false, String::new(), None)
+    );
 }
 
 #[test]

@@ -7,7 +7,7 @@ use crate::doubles::{folder, shell};
 const SCRIPT: &str = include_str!("../../lurus-spec/src/product/redis/cluster/fail-back.sh");
 
 /// One of two peers connects only at the second `CONNECTS`.
-const CLIENT: &str = r#"#!/bin/sh
+const MOCK_CLIENT: &str = r#"#!/bin/sh
 case $* in
 *"cluster links") printf '%s\n' to from to; [ "$(date)" -lt "$CONNECTS" ] || echo from ;;
 *"cluster failover") date >>elections ;;
@@ -16,9 +16,9 @@ esac
 "#;
 
 /// The seconds at which the member has asked for votes.
-fn elections(peer_connects: &str) -> String {
+fn election_times(peer_connects: &str) -> String {
     let folder = folder(&[
-        ("redis-cli", CLIENT),
+        ("redis-cli", MOCK_CLIENT),
         ("timeout", "#!/bin/sh\nshift\nexec \"$@\"\n"),
         ("date", "#!/bin/sh\ncat clock\n"),
         (
@@ -38,7 +38,7 @@ fn elections(peer_connects: &str) -> String {
 
 #[test]
 fn the_election_waits_for_the_links_of_the_peers_but_not_for_a_dead_one() {
-    assert_eq!(elections("0"), "0\n");
-    assert_eq!(elections("7"), "7\n");
-    assert_eq!(elections("999"), "20\n");
+    assert_eq!(election_times("0"), "0\n");
+    assert_eq!(election_times("7"), "7\n");
+    assert_eq!(election_times("999"), "20\n");
 }

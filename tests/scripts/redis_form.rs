@@ -12,7 +12,7 @@ use crate::rules::site::{NODES, empty};
 /// A client that answers for each member. A member knows the others at addresses in 10.5.1.0/24 until it gets `CLUSTER MEET`, and
 /// a replica looks for its master there until it gets `CLUSTER REPLICATE`. One that is `blank` is alone until another one gets
 /// `CLUSTER MEET` with its port. When slots move, the members are those in `later`.
-const CLIENT: &str = r#"#!/bin/sh
+const MOCK_CLIENT: &str = r#"#!/bin/sh
 if [ "$1" = --cluster ]; then
   echo "$*" >>told
   cp later members
@@ -73,7 +73,7 @@ fn task(members: &str, later: &str, commands: &str) -> (TempDir, String) {
     cluster.add(RedisCluster::new("redis").on(NODES));
     let script = "test/hosts/node-1/config/redis-form/redis/form.sh";
     let folder = folder(&[
-        ("redis-cli", CLIENT),
+        ("redis-cli", MOCK_CLIENT),
         ("sleep", "#!/bin/sh\n"),
         // On a busy machine, even a double can miss the script's timeout.
         ("timeout", "#!/bin/sh\nshift\nexec \"$@\"\n"),
@@ -115,7 +115,7 @@ fn members_that_all_moved_find_each_other_again() {
 }
 
 /// What the master of a new shard is told before the others meet it.
-const JOINS: &str = "\
+const JOIN_COMMANDS: &str = "\
 7007 -x FUNCTION RESTORE those of 7001
 7007 FUNCTION LOAD #!lua name=unfilled
 redis.register_function(\"unfilled\", function() end)
@@ -165,7 +165,7 @@ fn only_a_new_or_an_emptied_shard_moves_slots() {
     };
     let ends = "7007 FUNCTION DELETE unfilled\n";
     assert_eq!(
-        commands_for_fourth_shard("12288-16383", JOINS, three, four),
+        commands_for_fourth_shard("12288-16383", JOIN_COMMANDS, three, four),
         moved("7007=1") + ends
     );
     // It is marked before it belongs to the cluster: whatever is interrupted then, it gets its share.
@@ -173,7 +173,7 @@ fn only_a_new_or_an_emptied_shard_moves_slots() {
     let met = "7001 CLUSTER MEET 10.0.1.14 7007 17007\n";
     assert_eq!(
         commands_for_fourth_shard("12288-16383", "", blank, four),
-        [JOINS, met, &moved("7007=1"), ends].concat()
+        [JOIN_COMMANDS, met, &moved("7007=1"), ends].concat()
     );
     assert_eq!(
         commands_for_fourth_shard("-", "", four, three),
@@ -197,7 +197,7 @@ fn a_member_that_still_names_its_plaintext_port_is_not_met_again() {
     let met = ports.map(|port| format!("{port} CLUSTER MEET\n{port} CLUSTER REPLICATE\n"));
     let met: String = met.collect();
     let (folder, script) = task(MEMBERS, "", &met);
-    let own_port = CLIENT.replace("$at:$other@", "$at:$((other - 500 * (other == port)))@");
+    let own_port = MOCK_CLIENT.replace("$at:$other@", "$at:$((other - 500 * (other == port)))@");
     fs::write(folder.path().join("redis-cli"), own_port).expect("a file");
     assert_eq!(received_commands(&folder, &script), met);
 }

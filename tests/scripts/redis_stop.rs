@@ -8,7 +8,7 @@ use crate::doubles::{folder, redis_script, shell};
 const SCRIPT: &str = include_str!("../../lurus-spec/src/product/redis/cluster/start.sh.hbs");
 
 /// Reads its configuration, reports that it is running, and stops in order.
-const SERVER: &str = r#"#!/bin/sh
+const MOCK_SERVER: &str = r#"#!/bin/sh
 cat >/dev/null
 trap 'echo "the server stops" >>told; exit 0' TERM
 touch up
@@ -18,7 +18,7 @@ exit 1
 "#;
 
 /// Answers for the server and its replicas. The server is the master until a replica gets the command to take over.
-const CLIENT: &str = r#"#!/bin/sh
+const MOCK_CLIENT: &str = r#"#!/bin/sh
 shift
 case $* in
 *"cluster myid") echo me ;;
@@ -35,12 +35,12 @@ c 10.0.1.14:7006@17006 slave me 0 0 1 connected
 ";
 
 /// The commands that were sent, in order, after a server with these replicas was stopped.
-fn stopped(replicas: &str) -> String {
+fn commands_on_stop(replicas: &str) -> String {
     let script = redis_script(SCRIPT).replace("/etc/redis/redis.conf", "redis.conf");
     let script = script.replace("/data/", "");
     let folder = folder(&[
-        ("redis-server", SERVER),
-        ("redis-cli", CLIENT),
+        ("redis-server", MOCK_SERVER),
+        ("redis-cli", MOCK_CLIENT),
         ("replicas", replicas),
         ("told", ""),
         ("redis.conf", "port 7001\n"),
@@ -72,12 +72,12 @@ fn stopped(replicas: &str) -> String {
 
 #[test]
 fn a_master_is_followed_by_a_replica_before_it_stops() {
-    let commands = stopped(REPLICAS);
+    let commands = commands_on_stop(REPLICAS);
     let expected = "-h 10.0.1.13 -p 7005 cluster failover\nthe server stops\n";
     assert_eq!(commands, expected);
 }
 
 #[test]
 fn a_server_without_replicas_stops_at_once() {
-    assert_eq!(stopped(""), "the server stops\n");
+    assert_eq!(commands_on_stop(""), "the server stops\n");
 }

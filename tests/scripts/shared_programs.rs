@@ -59,7 +59,7 @@ fn a_description_changes_no_program_and_a_slot_needs_no_new_link() {
 #[test]
 fn an_own_image_keeps_its_entrypoint() {
     let compiled = compiled(&cluster(|pg| pg.image(ImageRef::new("patroni"))));
-    let file = ComposeFile::read(read(&compiled, "test/hosts/node-1/docker-compose.yml")).unwrap();
+    let file = ComposeFile::parse(read(&compiled, "test/hosts/node-1/docker-compose.yml")).unwrap();
     assert!(file.services["pg-1"].0["entrypoint"].is_null());
     read(&compiled, "test/hosts/node-1/config/pg-1/patroni/keep.sh");
 }
@@ -67,12 +67,15 @@ fn an_own_image_keeps_its_entrypoint() {
 /// Lays out a member's mounts below a temporary root, runs a command behind its entrypoint there, and returns the output.
 fn run_in(member: &str, command: &[&str]) -> String {
     let compiled = compiled(&cluster(|pg| pg));
-    let file = ComposeFile::read(read(&compiled, "test/hosts/node-1/docker-compose.yml")).unwrap();
+    let file = ComposeFile::parse(read(&compiled, "test/hosts/node-1/docker-compose.yml")).unwrap();
     let (service, folder) = (&file.services[member], tempfile::tempdir().unwrap());
     let root = folder.path().display();
     for mount in service.mounts() {
-        let from = format!("test/hosts/node-1/{}/", mount.from.trim_start_matches("./"));
-        fs::create_dir_all(format!("{root}{}", mount.to)).unwrap();
+        let from = format!(
+            "test/hosts/node-1/{}/",
+            mount.source.trim_start_matches("./")
+        );
+        fs::create_dir_all(format!("{root}{}", mount.target)).unwrap();
         for (path, file) in compiled.tree.iter() {
             let Some(name) = path.as_str().strip_prefix(&from) else {
                 continue;
@@ -85,7 +88,7 @@ fn run_in(member: &str, command: &[&str]) -> String {
                     .replace(" /", &format!(" {root}/")),
                 _ => file.text.clone(),
             };
-            fs::write(format!("{root}{}/{name}", mount.to), text).unwrap();
+            fs::write(format!("{root}{}/{name}", mount.target), text).unwrap();
         }
     }
     let args = |key: &str| {

@@ -6,7 +6,7 @@ use lurus_commands::tool::ExpectedOutput;
 use lurus_spec::plan::{MemberAction, Plan};
 use lurus_spec::prelude::*;
 use lurus_spec::targets::Target as _;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
 use crate::compiled::{SAMPLE, SHOP};
 use crate::doubles::{folder, shell};
@@ -17,7 +17,7 @@ const FAULTS: [&str; 4] = ["refused", "timeout", "error", "garbage"];
 const UNKNOWN: [i32; 4] = [75; 4];
 
 /// The exit codes of each probe, in the order of [`FAULTS`].
-const TABLE: &[(&str, [i32; 4])] = &[
+const EXPECTED_EXIT_CODES: &[(&str, [i32; 4])] = &[
     ("cache caught_up", UNKNOWN),
     ("cache has_quorum", UNKNOWN),
     ("cache leads", UNKNOWN),
@@ -43,7 +43,7 @@ const TABLE: &[(&str, [i32; 4])] = &[
 const WAITS: [bool; 4] = [false; 4];
 
 /// Such a gate reads only the HTTP status, so any body passes with a 200.
-const BY_STATUS: [bool; 4] = [false, false, false, true];
+const STATUS_ONLY: [bool; 4] = [false, false, false, true];
 
 /// Whether each gate passes, by its claim. A gate cannot say no: the rollout keeps waiting, and prints what it got.
 const GATES: &[(&str, [bool; 4])] = &[
@@ -55,7 +55,7 @@ const GATES: &[(&str, [bool; 4])] = &[
         WAITS,
     ),
     ("each instance responds", WAITS),
-    ("each server is healthy", BY_STATUS),
+    ("each server is healthy", STATUS_ONLY),
     ("each stream has a leader and current replicas", WAITS),
     ("every instance accepts clients", WAITS),
     ("every instance knows the primary", WAITS),
@@ -68,7 +68,7 @@ const GATES: &[(&str, [bool; 4])] = &[
     ("exactly one host has the address", WAITS),
     ("host metrics are available", WAITS),
     ("it uses all members of web.http", WAITS),
-    ("its database works", BY_STATUS),
+    ("its database works", STATUS_ONLY),
     ("its upstream services are healthy", WAITS),
     (
         "no member waits for a restart, and automatic failover is not paused",
@@ -97,7 +97,7 @@ const GATES: &[(&str, [bool; 4])] = &[
 ];
 
 /// The clients, with the exit codes of the real ones. `ssh`, `sudo` and `docker` only run their command.
-const DOUBLE: &str = r#"#!/bin/sh
+const MOCK_CLIENTS: &str = r#"#!/bin/sh
 case ${0##*/} in
     ssh) for line; do :; done; exec sh -c "$line" ;;
     sudo) exec "$@" ;;
@@ -124,10 +124,13 @@ fn probes(plan: &Plan) -> impl Iterator<Item = (String, String)> {
         let console = group.console.as_ref();
         let all = [
             ("caught_up", group.membership.caught_up.as_ref()),
-            ("has_quorum", group.membership.has_quorum.as_ref()),
+            ("has_quorum", group.membership.quorum_check.as_ref()),
             ("leads", group.leads.as_ref()),
             ("switchover", group.switchover.as_ref()),
-            ("writable", console.and_then(|own| own.writable.as_ref())),
+            (
+                "writable",
+                console.and_then(|own| own.writable_check.as_ref()),
+            ),
         ];
         all.into_iter().filter_map(move |(name, words)| {
             let line = Hosts.query_command(plan, group.members.first()?, words?)?;
@@ -167,7 +170,7 @@ fn no_probe_takes_silence_for_an_answer() {
     let mut found = Vec::new();
     for (name, line) in &lines {
         let tools = ["curl", "docker", "psql", "redis-cli", "ssh", "sudo", "wget"];
-        let mut files = Vec::from_iter(tools.map(|tool| (tool, DOUBLE)));
+        let mut files = Vec::from_iter(tools.map(|tool| (tool, MOCK_CLIENTS)));
         files.push(("probe.sh", line));
         let folder = folder(&files);
         let codes = FAULTS.map(|fault| {
@@ -177,7 +180,7 @@ fn no_probe_takes_silence_for_an_answer() {
         });
         found.push((name.as_str(), codes));
     }
-    assert_eq!(found, TABLE);
+    assert_eq!(found, EXPECTED_EXIT_CODES);
 }
 
 /// What neither the example nor the template has.
@@ -219,14 +222,14 @@ fn no_gate_passes_without_an_answer() {
     for plan in plans {
         for start_step in &plan.order {
             for step in plan.gates(&start_step.component) {
-                let commands = step.actions.iter().map(|(_, act)| {
-                    let (MemberAction::Run(words) | MemberAction::OnHost(words)) = act else {
-                        panic!("{act:?}");
+                let commands = step.actions.iter().map(|(_, action)| {
+                    let (MemberAction::Run(words) | MemberAction::OnHost(words)) = action else {
+                        panic!("{action:?}");
                     };
-                    quoted(&Vec::from_iter(words.iter().map(String::as_str)))
+                    shell_line(&Vec::from_iter(words.iter().map(String::as_str)))
                 });
-                let typed = Vec::from_iter(commands).join("; echo; ");
-                let line = ExpectedOutput::of(plan).line("0", &typed, step.expect);
+                let command_line = Vec::from_iter(commands).join("; echo; ");
+                let line = ExpectedOutput::of(plan).poll_command("0", &command_line, step.expect);
                 lines.insert((step.gate.claim, start_step.component.to_string()), line);
             }
         }
@@ -243,7 +246,7 @@ fn no_gate_passes_without_an_answer() {
     let mut found = BTreeSet::new();
     for ((claim, _), line) in &lines {
         let script = [ExpectedOutput::FUNCTIONS, &local(line)].concat();
-        let mut files = Vec::from_iter(tools.split(' ').map(|tool| (tool, DOUBLE)));
+        let mut files = Vec::from_iter(tools.split(' ').map(|tool| (tool, MOCK_CLIENTS)));
         files.extend(scripts.iter().map(|(name, text)| (*name, text.as_str())));
         files.extend([("sleep", "#!/bin/sh"), ("gate.sh", script.as_str())]);
         let folder = folder(&files);

@@ -6,7 +6,7 @@ use std::process::Command;
 use lurus_spec::Compiled;
 use lurus_spec::plan::RotationStep;
 use lurus_spec::prelude::*;
-use lurus_spec::targets::encryption::{clients_before_authentication, of_containers};
+use lurus_spec::targets::encryption::{clients_before_authentication, container_states_command};
 use lurus_spec::targets::holders;
 use lurus_spec::targets::hosts::Hosts;
 use tempfile::TempDir;
@@ -41,7 +41,7 @@ impl Site {
     }
 
     /// Writes the hosts' files, without these texts.
-    fn describe(&self, left_out: &[&str]) -> Compiled {
+    fn write_files(&self, omitted: &[&str]) -> Compiled {
         let mut cluster = Cluster::new(self.name.as_str(), inventory(&[]))
             .network(DATA)
             .trusts(DATA);
@@ -67,7 +67,7 @@ impl Site {
                 let path = self.folder.path().join(path);
                 fs::create_dir_all(path.parent().unwrap()).unwrap();
                 let text = file.text.replace("network_mode: host", &network);
-                let text = left_out
+                let text = omitted
                     .iter()
                     .fold(text, |text, part| text.replace(part, ""));
                 fs::write(path, text).unwrap();
@@ -81,7 +81,7 @@ impl Site {
         compiled
     }
 
-    fn attempt(&self, script: &str) -> Result<String, String> {
+    fn try_run(&self, script: &str) -> Result<String, String> {
         let mut shell = Command::new("sh");
         shell.args(["-ec", &format!("{FUNCTIONS}{script}")]);
         let output = shell.env("NAME", &self.name).current_dir(&self.folder);
@@ -96,14 +96,14 @@ impl Site {
 
     #[track_caller]
     fn run(&self, script: &str) -> String {
-        self.attempt(script)
+        self.try_run(script)
             .unwrap_or_else(|output| panic!("{script}: {output}"))
     }
 }
 
 impl Drop for Site {
     fn drop(&mut self) {
-        let _ = self.attempt("remove_all");
+        let _ = self.try_run("remove_all");
     }
 }
 
@@ -111,17 +111,17 @@ impl Drop for Site {
 #[ignore = "needs Docker; .ci/run has it"]
 fn only_a_login_silences_alerts_and_an_upgrade_loses_none() {
     let site = Site::new();
-    site.describe(&LOGIN);
+    site.write_files(&LOGIN);
     site.run(
         "issue node-1/provided/web DNS:alerts.test; give first-token
          up 1 alertmanager-1 prometheus-1; up 2 alertmanager-2; soon has_members 2
          silence 1 Before; soon lists 2 silence Before",
     );
 
-    let compiled = site.describe(&[]);
+    let compiled = site.write_files(&[]);
     let plan = &compiled.plans["hosts"];
     let order = || {
-        let running = site.run(&of_containers(plan.identity()));
+        let running = site.run(&container_states_command(plan.identity()));
         let steps = clients_before_authentication(plan, &running).order;
         Vec::from_iter(steps.into_iter().map(|step| step.component.to_string()))
     };
@@ -160,7 +160,7 @@ fn only_a_login_silences_alerts_and_an_upgrade_loses_none() {
         panic!("clients would be refused: {rotation:?}");
     };
     let tell = format!("inside 2 {}", command.join(" "));
-    site.attempt(&format!("{tell} </dev/null")).unwrap_err();
+    site.try_run(&format!("{tell} </dev/null")).unwrap_err();
     site.run(&format!("printf 'second-token\\nfirst-token\\n' | {tell}"));
     let logins = || ["first", "second"].map(|one| posted(&format!("{member} --user {one}-token:")));
     assert_eq!(logins(), ["200", "200"]);

@@ -17,7 +17,7 @@ use crate::rules::site::{NODE_1, NODE_2, empty};
 const SERVER_SCRIPT: &str = include_str!("clickhouse_backups/clickhouse.py");
 
 /// Lines of logs, a table without rows, and a view that keeps its rows in another table.
-const FILL: [&str; 5] = [
+const FILL_SQL: [&str; 5] = [
     "INSERT INTO logs.events SELECT now() - number, 'shop', 'info', toString(number), '' FROM numbers(100000)",
     "CREATE TABLE logs.levels (level String, n UInt64) ENGINE = MergeTree ORDER BY level",
     "CREATE TABLE logs.nothing (n UInt8) ENGINE = Log",
@@ -26,7 +26,7 @@ const FILL: [&str; 5] = [
 ];
 
 /// Tells whether rows are missing, changed or there twice.
-const SUM: &str = "SELECT count(), sum(cityHash64(*)), (SELECT sum(n) FROM logs.levels), (SELECT count() FROM logs.nothing) FROM logs.events";
+const CHECKSUM_QUERY: &str = "SELECT count(), sum(cityHash64(*)), (SELECT sum(n) FROM logs.levels), (SELECT count() FROM logs.nothing) FROM logs.events";
 
 /// A server in a folder of its own, with all files that are generated for it.
 struct Server {
@@ -111,7 +111,7 @@ impl Server {
     }
 
     /// Runs the task that creates the table.
-    fn create(&self) {
+    fn create_table(&self) {
         let output = self.run(&mut shell(&self.folder, "schema.sh"));
         assert_eq!(output.as_deref(), Ok("logs.events keeps lines for 30 days"));
     }
@@ -122,13 +122,13 @@ impl Server {
         self.run(client.arg(format!("--query={query}")))
     }
 
-    fn ask(&self, query: &str) -> String {
+    fn query_ok(&self, query: &str) -> String {
         let answer = self.query(query);
         answer.unwrap_or_else(|error| panic!("{query}: {error}"))
     }
 
     /// Runs the program that copies, in this folder.
-    fn copies(&self, args: &str) -> Result<String, String> {
+    fn run_backup_program(&self, args: &str) -> Result<String, String> {
         let args = args.split(' ');
         self.run(Command::new("python3").arg("copies.py").args(args))
     }
@@ -141,14 +141,14 @@ impl Drop for Server {
     }
 }
 
-fn tested(rows: u32, compared: u32) -> Result<String, String> {
+fn restore_test_output(rows: u32, compared: u32) -> Result<String, String> {
     Ok(format!(
         "{rows} rows, {compared} of them compared with their checksums\n{rows}"
     ))
 }
 
 #[track_caller]
-fn refused(outcome: Result<String, String>, why: &str) {
+fn assert_refused(outcome: Result<String, String>, why: &str) {
     let output = outcome.expect_err("it is refused");
     assert!(output.contains(why), "{output}");
 }
@@ -157,34 +157,41 @@ fn refused(outcome: Result<String, String>, why: &str) {
 #[ignore = "needs chdb; .ci/run has it"]
 fn what_was_copied_comes_back() {
     let server = Server::start();
-    refused(
-        server.copies("copy"),
+    assert_refused(
+        server.run_backup_program("copy"),
         "there is nothing in the database logs",
     );
-    server.create();
-    for query in FILL {
-        server.ask(query);
+    server.create_table();
+    for query in FILL_SQL {
+        server.query_ok(query);
     }
-    let before = server.ask(SUM);
-    let things = Ok("100001".to_owned());
-    assert_eq!(server.copies("copy"), things);
-    refused(server.copies("restore"), "`events` holds 100000 rows");
-    server.ask("DROP DATABASE logs SYNC");
-    server.create();
-    assert_eq!(server.copies("try"), tested(100_001, 100_001));
-    assert_eq!(server.copies("restore"), things);
-    assert_eq!(server.ask(SUM), before);
+    let before = server.query_ok(CHECKSUM_QUERY);
+    let row_count = Ok("100001".to_owned());
+    assert_eq!(server.run_backup_program("copy"), row_count);
+    assert_refused(
+        server.run_backup_program("restore"),
+        "`events` holds 100000 rows",
+    );
+    server.query_ok("DROP DATABASE logs SYNC");
+    server.create_table();
+    assert_eq!(
+        server.run_backup_program("try"),
+        restore_test_output(100_001, 100_001)
+    );
+    assert_eq!(server.run_backup_program("restore"), row_count);
+    assert_eq!(server.query_ok(CHECKSUM_QUERY), before);
 }
 
 #[test]
 #[ignore = "needs chdb; .ci/run has it"]
 fn rows_that_stop_halfway_are_no_copy() {
     let server = Server::start();
-    server.create();
-    server.ask(FILL[0]);
+    server.create_table();
+    server.query_ok(FILL_SQL[0]);
     // The server finds out when it reads the last row.
-    server.ask("ALTER TABLE logs.events ADD COLUMN broken UInt8 DEFAULT throwIf(message = '0')");
-    refused(server.copies("copy"), "throwIf");
+    server
+        .query_ok("ALTER TABLE logs.events ADD COLUMN broken UInt8 DEFAULT throwIf(message = '0')");
+    assert_refused(server.run_backup_program("copy"), "throwIf");
     let begun = fs::metadata(server.folder.path().join("0.native")).expect("a file");
     assert_ne!(begun.len(), 0);
 }
@@ -193,56 +200,65 @@ fn rows_that_stop_halfway_are_no_copy() {
 #[ignore = "needs chdb; .ci/run has it"]
 fn a_table_comes_back_and_the_others_stay() {
     let server = Server::start();
-    server.create();
-    for query in FILL {
-        server.ask(query);
+    server.create_table();
+    for query in FILL_SQL {
+        server.query_ok(query);
     }
     // This view writes down how many rows were inserted.
-    server.ask("CREATE TABLE logs.seen (n UInt64) ENGINE = MergeTree ORDER BY n");
-    server.ask(
+    server.query_ok("CREATE TABLE logs.seen (n UInt64) ENGINE = MergeTree ORDER BY n");
+    server.query_ok(
         "CREATE MATERIALIZED VIEW logs.sees TO logs.seen AS SELECT count() AS n FROM logs.events",
     );
-    assert_eq!(server.copies("copy"), Ok("100001".to_owned()));
-    server.ask("INSERT INTO logs.nothing VALUES (1)");
-    let before = server.ask(SUM);
+    assert_eq!(server.run_backup_program("copy"), Ok("100001".to_owned()));
+    server.query_ok("INSERT INTO logs.nothing VALUES (1)");
+    let before = server.query_ok(CHECKSUM_QUERY);
 
-    server.ask("DROP TABLE logs.events SYNC");
-    refused(server.copies("restore event"), "has no table event, only");
-    assert_eq!(server.copies("restore event*"), Ok("100000".to_owned()));
-    assert_eq!(server.ask(SUM), before);
+    server.query_ok("DROP TABLE logs.events SYNC");
+    assert_refused(
+        server.run_backup_program("restore event"),
+        "has no table event, only",
+    );
+    assert_eq!(
+        server.run_backup_program("restore event*"),
+        Ok("100000".to_owned())
+    );
+    assert_eq!(server.query_ok(CHECKSUM_QUERY), before);
     // What is there stays, and does not keep the rest away.
-    server.ask("TRUNCATE TABLE logs.levels");
-    assert_eq!(server.copies("restore *"), Ok("1".to_owned()));
-    assert_eq!(server.ask(SUM), before);
-    assert_eq!(server.ask("SELECT count() FROM logs.seen"), "0");
-    server.ask(FILL[0]);
-    assert_eq!(server.ask("SELECT sum(n) FROM logs.seen"), "100000");
+    server.query_ok("TRUNCATE TABLE logs.levels");
+    assert_eq!(server.run_backup_program("restore *"), Ok("1".to_owned()));
+    assert_eq!(server.query_ok(CHECKSUM_QUERY), before);
+    assert_eq!(server.query_ok("SELECT count() FROM logs.seen"), "0");
+    server.query_ok(FILL_SQL[0]);
+    assert_eq!(server.query_ok("SELECT sum(n) FROM logs.seen"), "100000");
 }
 
 #[test]
 #[ignore = "needs chdb; .ci/run has it"]
 fn every_stored_column_is_restored_and_compared() {
     let server = Server::start();
-    server.create();
-    server.ask(
+    server.create_table();
+    server.query_ok(
         "CREATE TABLE logs.a (n UInt64, text String, raw String EPHEMERAL, size UInt64 MATERIALIZED length(raw),
             `at random` UInt64 MATERIALIZED rand64(), twice ALIAS n * 2, maybe Nullable(Float64), tags Map(LowCardinality(String), UInt8),
             pair Tuple(a UInt8, b String), nest Nested(x UInt8), document JSON(max_dynamic_paths = 2),
             users AggregateFunction(uniqExact, UInt64)) ENGINE = MergeTree ORDER BY n",
     );
-    server.ask(
+    server.query_ok(
         r#"INSERT INTO logs.a (n, text, raw, maybe, tags, pair, nest.x, document, users)
         SELECT number, 'needle', 'hello', nullIf(number % 3, 1) / 0, map('k', 1), (1, 'b'), [1, 2],
             concat('{"k', toString(number % 7), '": [1, "a"], "z": 1.5}'), arrayReduce('uniqExactState', range(number)) FROM numbers(200)"#,
     );
     let all = "SELECT * EXCEPT users, size, `at random`, finalizeAggregation(users) FROM logs.a ORDER BY n";
-    let before = server.ask(all);
-    server.copies("copy").unwrap();
-    assert_eq!(server.copies("try"), tested(200, 200));
+    let before = server.query_ok(all);
+    server.run_backup_program("copy").unwrap();
+    assert_eq!(
+        server.run_backup_program("try"),
+        restore_test_output(200, 200)
+    );
     for restore in ["restore", "restore a"] {
-        server.ask("DROP TABLE logs.a SYNC");
-        server.copies(restore).unwrap();
-        assert_eq!(server.ask(all), before, "{restore}");
+        server.query_ok("DROP TABLE logs.a SYNC");
+        server.run_backup_program(restore).unwrap();
+        assert_eq!(server.query_ok(all), before, "{restore}");
     }
 
     let path = server.folder.path().join("0.native");
@@ -250,14 +266,14 @@ fn every_stored_column_is_restored_and_compared() {
     let at = bytes.windows(6).position(|text| text == b"needle").unwrap();
     bytes[at] = b'N';
     fs::write(path, bytes).unwrap();
-    refused(server.copies("try"), "1 of 200 rows differ");
+    assert_refused(server.run_backup_program("try"), "1 of 200 rows differ");
 }
 
 #[test]
 #[ignore = "needs chdb; .ci/run has it"]
 fn a_backup_of_release_0_4_is_restored() {
     let server = Server::start();
-    server.create();
+    server.create_table();
     let list = r#"[{"name": "a", "table": true, "rows": 2, "file": "0.native", "columns": [["n", "UInt8"]],
         "definition": "CREATE TABLE logs.a (n UInt8, m UInt8 MATERIALIZED n + 1) ENGINE = MergeTree ORDER BY n"}]"#;
     fs::write(server.folder.path().join("tables.json"), list).unwrap();
@@ -267,10 +283,10 @@ fn a_backup_of_release_0_4_is_restored() {
         b"\x01\x02\x01n\x05UInt8\x03\x07",
     )
     .unwrap();
-    assert_eq!(server.copies("try"), tested(2, 0));
-    server.copies("restore").unwrap();
+    assert_eq!(server.run_backup_program("try"), restore_test_output(2, 0));
+    server.run_backup_program("restore").unwrap();
     assert_eq!(
-        server.ask("SELECT n, m FROM logs.a ORDER BY n"),
+        server.query_ok("SELECT n, m FROM logs.a ORDER BY n"),
         "3\t4\n7\t8"
     );
 }
@@ -279,22 +295,32 @@ fn a_backup_of_release_0_4_is_restored() {
 #[ignore = "needs chdb; .ci/run has it"]
 fn the_database_of_an_application_is_restored_too() {
     let server = Server::start();
-    server.create();
-    server.ask("INSERT INTO logs.events (time) SELECT now()");
-    server.ask("CREATE TABLE analytics.events ORDER BY number AS SELECT number FROM numbers(5)");
-    assert_eq!(server.copies("copy").as_deref(), Ok("6"));
-    assert_eq!(server.copies("try"), tested(6, 6));
-    server.ask("DROP DATABASE analytics SYNC");
-    assert_eq!(server.copies("restore events").as_deref(), Ok("0"));
-    assert_eq!(server.copies("restore analytics.*").as_deref(), Ok("5"));
-    server.ask("TRUNCATE TABLE logs.events");
-    refused(
-        server.copies("restore"),
+    server.create_table();
+    server.query_ok("INSERT INTO logs.events (time) SELECT now()");
+    server
+        .query_ok("CREATE TABLE analytics.events ORDER BY number AS SELECT number FROM numbers(5)");
+    assert_eq!(server.run_backup_program("copy").as_deref(), Ok("6"));
+    assert_eq!(server.run_backup_program("try"), restore_test_output(6, 6));
+    server.query_ok("DROP DATABASE analytics SYNC");
+    assert_eq!(
+        server.run_backup_program("restore events").as_deref(),
+        Ok("0")
+    );
+    assert_eq!(
+        server.run_backup_program("restore analytics.*").as_deref(),
+        Ok("5")
+    );
+    server.query_ok("TRUNCATE TABLE logs.events");
+    assert_refused(
+        server.run_backup_program("restore"),
         "`analytics`.`events` holds 5 rows",
     );
-    server.ask("DROP DATABASE analytics SYNC");
-    assert_eq!(server.copies("restore").as_deref(), Ok("6"));
-    assert_eq!(server.ask("SELECT sum(number) FROM analytics.events"), "10");
+    server.query_ok("DROP DATABASE analytics SYNC");
+    assert_eq!(server.run_backup_program("restore").as_deref(), Ok("6"));
+    assert_eq!(
+        server.query_ok("SELECT sum(number) FROM analytics.events"),
+        "10"
+    );
 }
 
 #[test]
@@ -302,7 +328,7 @@ fn the_database_of_an_application_is_restored_too() {
 fn an_owner_migrates_its_own_database_only() {
     let server = Server::with_grants_of("analytics");
     // The task writes the client's login before it is refused.
-    refused(
+    assert_refused(
         server.run(&mut shell(&server.folder, "schema.sh")),
         "ACCESS_DENIED",
     );
@@ -317,13 +343,13 @@ fn an_owner_migrates_its_own_database_only() {
         "DROP VIEW analytics.v",
         "RENAME TABLE analytics.a TO analytics.b",
     ] {
-        server.ask(query);
+        server.query_ok(query);
     }
-    assert_eq!(server.ask("SELECT sum(rows) FROM system.parts"), "1");
+    assert_eq!(server.query_ok("SELECT sum(rows) FROM system.parts"), "1");
     for query in [
         "CREATE TABLE logs.a (n UInt8) ENGINE = Log",
         "SELECT * FROM file('a', CSV, 'n UInt8')",
     ] {
-        refused(server.query(query), "ACCESS_DENIED");
+        assert_refused(server.query(query), "ACCESS_DENIED");
     }
 }

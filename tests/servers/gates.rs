@@ -5,28 +5,28 @@ use std::net::TcpListener;
 
 use lurus_commands::tool::ExpectedOutput;
 use lurus_spec::plan::MemberAction;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 use serde_json::{Value, json};
 
 use crate::compiled::SAMPLE;
 use crate::doubles::{folder, shell};
 
 /// Whether a gate of `minimal` passes. `line` gets the position and the text of each command, and returns what runs here.
-fn passes(component: &str, gate: usize, line: impl Fn(usize, String) -> String) -> bool {
+fn gate_passes(component: &str, gate: usize, line: impl Fn(usize, String) -> String) -> bool {
     let minimal = SAMPLE.iter().find(|one| one.name.as_str() == "minimal");
     let plan = &minimal.expect("a cluster").plans["hosts"];
     let gate = &plan.gates(&component.parse().expect("a name"))[gate];
-    let lines = gate.actions.iter().enumerate().map(|(at, (_, act))| {
-        let (MemberAction::Run(words) | MemberAction::OnHost(words)) = act else {
-            panic!("{act:?}");
+    let lines = gate.actions.iter().enumerate().map(|(at, (_, action))| {
+        let (MemberAction::Run(words) | MemberAction::OnHost(words)) = action else {
+            panic!("{action:?}");
         };
         line(
             at,
-            quoted(&Vec::from_iter(words.iter().map(String::as_str))),
+            shell_line(&Vec::from_iter(words.iter().map(String::as_str))),
         )
     });
-    let typed = Vec::from_iter(lines).join("; ");
-    let wait = ExpectedOutput::of(plan).line("0", &typed, gate.expect);
+    let command_line = Vec::from_iter(lines).join("; ");
+    let wait = ExpectedOutput::of(plan).poll_command("0", &command_line, gate.expect);
     let folder = folder(&[
         ("gate.sh", &[ExpectedOutput::FUNCTIONS, &wait].concat()),
         ("patronictl", "#!/bin/sh\nprintenv MEMBERS"),
@@ -36,7 +36,7 @@ fn passes(component: &str, gate: usize, line: impl Fn(usize, String) -> String) 
 }
 
 /// Whether a gate passes if its request gets this response, from a server on the loopback address.
-fn accepts(component: &str, gate: usize, status: u16, body: &str) -> bool {
+fn gate_accepts(component: &str, gate: usize, status: u16, body: &str) -> bool {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = listener.local_addr().expect("its address");
     let length = body.len();
@@ -47,7 +47,7 @@ fn accepts(component: &str, gate: usize, status: u16, body: &str) -> bool {
         head.take_while(|line| !line.is_empty()).for_each(drop);
         client.write_all(response.as_bytes()).expect("it reads");
     });
-    passes(component, gate, |_, line| {
+    gate_passes(component, gate, |_, line| {
         match line.split_once("http://") {
             Some((before, url)) => {
                 let (_, path) = url.split_once('/').expect("a path");
@@ -68,17 +68,20 @@ fn consul_needs_every_server_as_a_healthy_voter() {
     };
     let healthy = json!({"Healthy": true, "Servers": [server(1), server(2), server(3)]});
     for body in [format!("{healthy}"), format!("{healthy:#}")] {
-        assert!(accepts("consul", 0, 200, &body), "{body}");
+        assert!(gate_accepts("consul", 0, 200, &body), "{body}");
     }
     for (field, status) in [("Voter", 200), ("Healthy", 429)] {
         let mut body = healthy.clone();
         body["Servers"][2][field] = false.into();
-        assert!(!accepts("consul", 0, status, &body.to_string()), "{field}");
+        assert!(
+            !gate_accepts("consul", 0, status, &body.to_string()),
+            "{field}"
+        );
     }
     // Autopilot removes a dead server, and calls the rest healthy.
     let two = json!({"Healthy": true, "Servers": [server(1), server(2)]});
-    assert!(!accepts("consul", 0, 200, &two.to_string()));
-    assert!(!accepts("consul", 0, 500, "No cluster leader"));
+    assert!(!gate_accepts("consul", 0, 200, &two.to_string()));
+    assert!(!gate_accepts("consul", 0, 500, "No cluster leader"));
 }
 
 /// As `apiHealthHandler` in `pkg/api/http_server.go` of Grafana 11.5 answers.
@@ -88,7 +91,7 @@ fn grafana_is_judged_by_its_status() {
     for (status, database) in [(200, "ok"), (503, "failing")] {
         let body = json!({"database": database, "version": "11.5.0", "commit": "0"});
         assert_eq!(
-            accepts("grafana", 0, status, &format!("{body:#}")),
+            gate_accepts("grafana", 0, status, &format!("{body:#}")),
             status == 200
         );
     }
@@ -107,7 +110,7 @@ fn patroni_needs_every_replica_streaming_without_lag() {
             {"Member": "pg-2", "Role": "Leader", "State": "running"},
             third,
         ]);
-        passes("pg", 0, |_, line| format!("MEMBERS='{members:#}' {line}"))
+        gate_passes("pg", 0, |_, line| format!("MEMBERS='{members:#}' {line}"))
     };
     for (state, lag, expected) in [
         ("streaming", json!({"Lag in MB": 0}), true),
@@ -141,11 +144,11 @@ fn patroni_is_settled_and_synchronous_only_if_it_says_so() {
     ] {
         let member = json!({"name": "pg-1", "role": role, "pending_restart": pending, "tags": {"hot_standby": true}});
         let body = format!("{:#}", json!({"members": [member], "pause": pause}));
-        assert_eq!(accepts("pg", gate, 200, &body), expected, "{body}");
+        assert_eq!(gate_accepts("pg", gate, 200, &body), expected, "{body}");
     }
     for gate in [1, 2] {
-        assert!(!accepts("pg", gate, 503, "Service Unavailable"));
-        assert!(!accepts("pg", gate, 200, ""));
+        assert!(!gate_accepts("pg", gate, 503, "Service Unavailable"));
+        assert!(!gate_accepts("pg", gate, 200, ""));
     }
 }
 
@@ -155,7 +158,7 @@ fn patroni_is_settled_and_synchronous_only_if_it_says_so() {
 fn exactly_one_host_holds_the_virtual_ip() {
     const HOST: &str = r#"ip link add "$1" type veth peer name peer && ip address add "$2/24" dev "$1" && eval "$3""#;
     for holders in 0..=2 {
-        let has_passed = passes("vip", 0, |at, line| {
+        let has_passed = gate_passes("vip", 0, |at, line| {
             let after = |word| {
                 let mut words = line.split([' ', ')']).skip_while(|own| *own != word);
                 words.nth(1).expect("a word")
@@ -165,7 +168,7 @@ fn exactly_one_host_holds_the_virtual_ip() {
             } else {
                 "192.0.2.1"
             };
-            quoted(&[
+            shell_line(&[
                 "unshare",
                 "--net",
                 "sh",

@@ -30,13 +30,13 @@ pub(super) fn deployment(mut cluster: Cluster, nats: Nats) -> Value {
         (workload.name.to_string(), BTreeMap::from_iter(env))
     });
     let gates = plan.gates(&name).into_iter().map(|gate| {
-        let acts = gate.actions.iter().map(|(member, act)| {
-            let MemberAction::Run(args) = act else {
+        let actions = gate.actions.iter().map(|(member, action)| {
+            let MemberAction::Run(args) = action else {
                 panic!("a gate has only commands");
             };
             (member.as_str(), args)
         });
-        (Vec::from_iter(acts), gate.expect)
+        (Vec::from_iter(actions), gate.expect)
     });
     let files = compiled.tree.clone().into_iter();
     let files = files.map(|(path, file)| (path.as_str().to_owned(), file.text));
@@ -44,12 +44,12 @@ pub(super) fn deployment(mut cluster: Cluster, nats: Nats) -> Value {
         "files": BTreeMap::from_iter(files),
         "env": BTreeMap::from_iter(env),
         "gates": Vec::from_iter(gates),
-        "compare": plan.comparisons[&name][0].command,
+        "compare": plan.drift_checks[&name][0].command,
     })
 }
 
 /// A stream, a queue, dead letters and a bucket.
-fn usual(hosts: &[HostRef]) -> Nats {
+fn with_usual_streams(hosts: &[HostRef]) -> Nats {
     let replicas = u32::try_from(hosts.len()).expect("few hosts");
     let stream = |name: &str| Stream::new(name).replicas(replicas).max_bytes("2MiB");
     let sessions = KeyValue::new("sessions").history(3).ttl("1h");
@@ -72,7 +72,7 @@ fn one(nats: Nats, state: Encryption) -> Value {
 fn three() -> Value {
     let backups = empty().add(Backups::new("backups"));
     let claim = Loss::of(1).except(&backups);
-    deployment(empty().survives(claim), usual(&NODES))
+    deployment(empty().survives(claim), with_usual_streams(&NODES))
 }
 
 /// Calls a function of `scenarios.py`.
@@ -105,7 +105,7 @@ pub(super) fn run_in(program: &str, scenario: &str, arguments: &[Value]) {
 #[ignore = "needs root, nats-server, busybox and nats-py; .ci/run has them"]
 fn one_server_works_in_plaintext_and_with_tls() {
     for state in [Encryption::Off, Encryption::Required] {
-        run("standalone", &[one(usual(&[NODE_1]), state)]);
+        run("standalone", &[one(with_usual_streams(&[NODE_1]), state)]);
     }
 }
 
@@ -118,7 +118,7 @@ fn a_cluster_serves_its_applications_and_leaves_their_streams_alone() {
 #[test]
 #[ignore = "needs root, nats-server, busybox and nats-py; .ci/run has them"]
 fn describing_an_existing_stream_takes_nothing_away() {
-    let nats = usual(&[NODE_1])
+    let nats = with_usual_streams(&[NODE_1])
         .stream(Stream::new("BIG").replicas(1).max_bytes("1MiB"))
         .stream(
             Stream::new("NAMED")
@@ -135,7 +135,7 @@ fn describing_an_existing_stream_takes_nothing_away() {
 fn a_backup_takes_streams_from_three_servers_to_one() {
     run(
         "shrinking",
-        &[one(usual(&[NODE_1]), Encryption::Off), three()],
+        &[one(with_usual_streams(&[NODE_1]), Encryption::Off), three()],
     );
 }
 
@@ -149,7 +149,10 @@ fn the_server_accepts_the_same_subjects() {
     let verdicts = json!(BTreeMap::from_iter(verdicts));
     run(
         "subjects",
-        &[one(usual(&[NODE_1]), Encryption::Off), verdicts],
+        &[
+            one(with_usual_streams(&[NODE_1]), Encryption::Off),
+            verdicts,
+        ],
     );
 }
 
@@ -178,13 +181,17 @@ fn a_default_deletes_nothing_and_stops_no_publisher() {
 }
 
 /// Applies each of these changes with a chance of a half.
-pub(super) fn some_of<T>(random: &mut fastrand::Rng, value: T, changes: &[fn(T) -> T]) -> T {
+pub(super) fn apply_random_changes<T>(
+    random: &mut fastrand::Rng,
+    value: T,
+    changes: &[fn(T) -> T],
+) -> T {
     let chosen = changes.iter().filter(|_| random.bool());
     chosen.fold(value, |value, change| change(value))
 }
 
 /// The generator for `STORES_SEED`.
-pub(super) fn seeded() -> fastrand::Rng {
+pub(super) fn seeded_rng() -> fastrand::Rng {
     let seed = std::env::var("STORES_SEED").map_or(1, |text| text.parse().expect("a number"));
     fastrand::Rng::with_seed(seed)
 }
@@ -206,15 +213,15 @@ fn streams_and_buckets_keep_nothing_of_an_earlier_description() {
         |it| it.ttl("1m"),
         |it| it.direct_reads(true),
     ];
-    let mut random = seeded();
+    let mut random = seeded_rng();
     let deployments = (0..8).map(|_| {
         // The task refuses to take subjects away for a default.
         let orders = Stream::new("ORDERS").subject("audit").replicas(1);
         let sessions = KeyValue::new("sessions").replicas(1);
         let nats = Nats::new("nats")
             .on([NODE_1])
-            .stream(some_of(&mut random, orders, &of_stream))
-            .bucket(some_of(&mut random, sessions, &of_bucket));
+            .stream(apply_random_changes(&mut random, orders, &of_stream))
+            .bucket(apply_random_changes(&mut random, sessions, &of_bucket));
         one(nats, Encryption::Off)
     });
     run("in_turn", &Vec::from_iter(deployments));

@@ -8,7 +8,7 @@ use crate::compiled::{compiled, read};
 use crate::doubles::folder;
 use crate::rules::site::{NODES, empty};
 
-fn passes(mode: &str, pool: PgBouncer) {
+fn assert_passes(mode: &str, pool: PgBouncer) {
     let mut cluster = empty().without_target("local");
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd).database("app"));
@@ -37,11 +37,11 @@ fn passes(mode: &str, pool: PgBouncer) {
 #[test]
 #[ignore = "needs Docker and root; .ci/run has them"]
 fn at_its_defaults_every_client_gets_its_own_settings_and_answers() {
-    passes("session", PgBouncer::new("pool"));
+    assert_passes("session", PgBouncer::new("pool"));
 }
 
 #[test]
 #[ignore = "needs Docker and root; .ci/run has them"]
 fn by_transaction_no_client_gets_the_settings_or_answers_of_another() {
-    passes("transaction", PgBouncer::new("pool").session_mode(false));
+    assert_passes("transaction", PgBouncer::new("pool").session_mode(false));
 }

@@ -9,7 +9,7 @@ use crate::compiled::{compiled, patroni_file};
 use crate::rules::site::{NODES, empty};
 
 /// The waits that have to last begin first, so they are overdue too when the migration is canceled.
-const STORY: &str = r#"
+const SCENARIO: &str = r#"
 set -e
 export PGDATABASE=postgres
 app() { psql -XqAt -v ON_ERROR_STOP=1 -U app "$@"; }
@@ -62,7 +62,7 @@ fn only_a_statement_that_holds_up_queries_is_canceled_and_its_blocker_is_named()
     for name in ["locks.sh", "member.sh"] {
         fs::write(server.path().join(name), patroni_file(&compiled, name)).unwrap();
     }
-    let output = server.output_of(STORY);
+    let output = server.output_of(SCENARIO);
     let [error, report] = Vec::from_iter(output.lines())[..] else {
         panic!("{output}");
     };

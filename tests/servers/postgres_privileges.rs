@@ -69,7 +69,7 @@ impl Server {
     }
 
     #[track_caller]
-    fn refuses(&self, login: &str, statement: &str) {
+    fn assert_refuses(&self, login: &str, statement: &str) {
         let output = self.shell(&format!("psql -Xc '{statement}' {login}"));
         let stderr = String::from_utf8_lossy(&output.stderr);
         let refusals = ["permission denied", "must be owner", "not permitted"];
@@ -99,7 +99,7 @@ fn with_anna_elsewhere() -> Compiled {
 }
 
 /// A server with this description, and the tables of a first migration.
-fn started(compiled: &Compiled) -> Server {
+fn start_server(compiled: &Compiled) -> Server {
     let server = Server::start();
     server.apply(compiled);
     server.run(
@@ -111,7 +111,7 @@ fn started(compiled: &Compiled) -> Server {
 }
 
 /// What `diff` lists as weaker.
-fn weakened(before: &Compiled, after: &Compiled) -> Vec<String> {
+fn weakened_guarantees(before: &Compiled, after: &Compiled) -> Vec<String> {
     let [before, after] =
         [before, after].map(|one| Guarantees::parse(read(one, "test/guarantees.txt")));
     let changes = after.changes_since(&before).into_iter();
@@ -130,11 +130,11 @@ fn only_access_to_more_than_before_weakens() {
         (&reads, &reads_one),
         (&writes, &writes_one),
     ] {
-        assert_eq!(weakened(before, after), [""; 0]);
-        assert_ne!(weakened(after, before), [""; 0]);
+        assert_eq!(weakened_guarantees(before, after), [""; 0]);
+        assert_ne!(weakened_guarantees(after, before), [""; 0]);
     }
     assert_eq!(
-        weakened(&reads, &writes_one),
+        weakened_guarantees(&reads, &writes_one),
         ["pg/anna now allows writing schema reports of app"]
     );
 }
@@ -142,14 +142,14 @@ fn only_access_to_more_than_before_weakens() {
 #[test]
 #[ignore = "needs PostgreSQL; .ci/run has it"]
 fn a_user_loses_its_writes_and_then_keeps_one_schema() {
-    let server = started(&with_anna(|anna| anna.writes("app")));
+    let server = start_server(&with_anna(|anna| anna.writes("app")));
     server.run("app anna", "DELETE FROM orders");
 
     server.apply(&with_anna(|anna| anna.reads("app")));
     server.run("app app", "CREATE TABLE later ()");
     server.run("app anna", "TABLE orders; TABLE later");
-    server.refuses("app anna", "DELETE FROM orders");
-    server.refuses("app anna", "DELETE FROM later");
+    server.assert_refuses("app anna", "DELETE FROM orders");
+    server.assert_refuses("app anna", "DELETE FROM later");
     assert_eq!(server.drift(), "");
 
     server.apply(&with_anna(|anna| anna.reads_schema("app", "reports")));
@@ -158,8 +158,8 @@ fn a_user_loses_its_writes_and_then_keeps_one_schema() {
         "CREATE TABLE last (); CREATE TABLE reports.last ()",
     );
     server.run("app anna", "TABLE reports.sales; TABLE reports.last");
-    server.refuses("app anna", "TABLE orders");
-    server.refuses("app anna", "TABLE last");
+    server.assert_refuses("app anna", "TABLE orders");
+    server.assert_refuses("app anna", "TABLE last");
     assert_eq!(server.drift(), "");
 }
 
@@ -167,7 +167,7 @@ fn a_user_loses_its_writes_and_then_keeps_one_schema() {
 #[ignore = "needs PostgreSQL; .ci/run has it"]
 fn what_a_migration_or_a_person_granted_stays() {
     let (nothing, reads) = (with_anna_elsewhere(), with_anna(|anna| anna.reads("app")));
-    let server = started(&nothing);
+    let server = start_server(&nothing);
     server.run(
         "app app",
         "CREATE TABLE people (id int, salary int); CREATE TABLE \"It's\" (); GRANT SELECT ON \"It's\" TO anna",
@@ -179,8 +179,8 @@ fn what_a_migration_or_a_person_granted_stays() {
         "GRANT SELECT (id) ON people TO anna; GRANT DELETE ON orders TO anna",
     );
     server.apply(&nothing);
-    server.refuses("app anna", "TABLE orders");
-    server.refuses("app anna", "SELECT salary FROM people");
+    server.assert_refuses("app anna", "TABLE orders");
+    server.assert_refuses("app anna", "SELECT salary FROM people");
     // The record has already forgotten the privilege that this one repeats.
     server.run("app app", "GRANT USAGE ON SCHEMA reports TO anna");
     server.run("app app", "GRANT SELECT ON reports.sales TO anna");
@@ -197,7 +197,7 @@ fn what_a_migration_or_a_person_granted_stays() {
 #[ignore = "needs PostgreSQL; .ci/run has it"]
 fn an_upgrade_lists_what_was_left_behind_and_takes_over_what_is_described() {
     let wide = |anna: SqlUser| anna.writes("app").replicates().creates_databases();
-    let server = started(&with_anna(wide));
+    let server = start_server(&with_anna(wide));
     // Release 0.7.0 granted the same, and recorded nothing.
     server.query("DELETE FROM pg_db_role_setting");
     server.apply(&with_anna(|anna| anna.reads("app")));
@@ -217,18 +217,18 @@ fn an_upgrade_lists_what_was_left_behind_and_takes_over_what_is_described() {
         server.output_of(line.split_once('\t').expect(line).1);
     }
     assert_eq!(server.drift(), "");
-    server.refuses("app anna", "DELETE FROM orders");
+    server.assert_refuses("app anna", "DELETE FROM orders");
     server.run("app anna", "TABLE orders");
 
     server.apply(&with_anna_elsewhere());
-    server.refuses("app anna", "TABLE orders");
+    server.assert_refuses("app anna", "TABLE orders");
     assert_eq!(server.drift(), "");
 }
 
 #[test]
 #[ignore = "needs PostgreSQL; .ci/run has it"]
 fn a_restored_database_loses_what_has_left_the_description_since() {
-    let server = started(&with_anna(|anna| anna.writes("app")));
+    let server = start_server(&with_anna(|anna| anna.writes("app")));
     server.output_of(
         ". ./databases.sh && database_definition app | within postgres && database_properties app >properties \
          && dump_database app | load_database $incoming && within postgres <properties",
@@ -237,13 +237,13 @@ fn a_restored_database_loses_what_has_left_the_description_since() {
     server.output_of(". ./databases.sh && swap_database app $incoming app_before");
     server.converge();
     server.run("app anna", "TABLE orders");
-    server.refuses("app anna", "DELETE FROM orders");
+    server.assert_refuses("app anna", "DELETE FROM orders");
 }
 
 #[test]
 #[ignore = "needs PostgreSQL; .ci/run has it"]
 fn a_member_of_the_owner_leaves_its_tables_once_they_are_not_locked() {
-    let server = started(&with_anna(|anna| anna.member_of("app")));
+    let server = start_server(&with_anna(|anna| anna.member_of("app")));
     server.run("app anna", "CREATE TABLE drafts (id serial)");
     server.output_of(
         "(psql -X app -c 'BEGIN; LOCK drafts; SELECT pg_sleep(600)' >/dev/null 2>&1 &)
@@ -258,7 +258,7 @@ fn a_member_of_the_owner_leaves_its_tables_once_they_are_not_locked() {
     server.query("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE wait_event = 'PgSleep'");
     server.converge();
     server.run("app anna", "TABLE drafts");
-    server.refuses("app anna", "DROP TABLE drafts");
+    server.assert_refuses("app anna", "DROP TABLE drafts");
     server.run("app app", "DROP TABLE drafts");
     assert_eq!(server.drift(), "");
 }
@@ -302,7 +302,7 @@ fn a_pool_that_is_gone_reads_no_more_passwords() {
     cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
     let without = compiled(&cluster);
     cluster.add(PgBouncer::new("pool").on(NODES).postgres(&pg));
-    let server = started(&compiled(&cluster));
+    let server = start_server(&compiled(&cluster));
     let readers = "SELECT count(*) FROM pg_namespace, aclexplode(nspacl) WHERE nspname = 'pooler' AND grantee <> nspowner";
     assert_eq!(server.run("app", readers), "1");
     server.apply(&without);

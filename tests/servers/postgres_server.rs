@@ -116,7 +116,7 @@ impl Server {
 
     /// What `restore.sh` says, which finds the data as it is.
     #[track_caller]
-    fn restored(&self) -> String {
+    fn restore_output(&self) -> String {
         self.output_of("pg_ctl --pgdata=volume/data --wait stop");
         // The server starts on the socket of the restored copy.
         let brings = "mkdir -p side && pg_ctl --pgdata=\"$1\" --log=log --wait --options=\"-k $PWD/side\" start\n";
@@ -156,7 +156,7 @@ fn after_a_restore_passwords_and_settings_are_those_of_today() {
     server.query("ALTER ROLE postgres PASSWORD 'former'");
     let previous = server.query(password);
     server.output_of("echo '{\"synchronous_mode\": false}' >volume/data/patroni.dynamic.json");
-    let output = server.restored();
+    let output = server.restore_output();
     assert!(output.contains("PostgreSQL is back up to "), "{output}");
     let json = |text: &str| serde_json::from_str::<serde_json::Value>(text).expect("JSON");
     let settings = json(&server.output_of("cat volume/data/patroni.dynamic.json"));
@@ -176,7 +176,7 @@ fn after_a_restore_nobody_skips_changes_in_silence() {
         CREATE SUBSCRIPTION items CONNECTION 'dbname=shop' PUBLICATION sold WITH (connect = false, slot_name = 'items');
         ALTER SUBSCRIPTION items ENABLE",
     );
-    let output = server.restored();
+    let output = server.restore_output();
     for part in [
         "CREATE SUBSCRIPTION items CONNECTION :'way' PUBLICATION sold ",
         "where the changes of postgres are read",

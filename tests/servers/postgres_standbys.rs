@@ -11,7 +11,7 @@ use crate::compiler::images::inventory;
 use crate::rules::site::{DATA, NODE_1, NODES, plaintext_etcd};
 
 /// Runs the scenario on a cluster whose PostgreSQL has its scripts in `/etc/{scripts}`. All hosts share one network namespace.
-fn passes(scripts: &str, describe: impl FnOnce(&mut Cluster, HaProxy) -> HaProxy) {
+fn assert_passes(scripts: &str, describe: impl FnOnce(&mut Cluster, HaProxy) -> HaProxy) {
     let name = format!("{scripts}-{}", std::process::id());
     let patroni = "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1";
     let mut cluster = Cluster::new(name.as_str(), inventory(&[("patroni", patroni)]))
@@ -43,7 +43,7 @@ fn passes(scripts: &str, describe: impl FnOnce(&mut Cluster, HaProxy) -> HaProxy
 #[test]
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn patroni_needs_a_standby_for_commits_and_wal_for_reads() {
-    passes("patroni", |cluster, proxy| {
+    assert_passes("patroni", |cluster, proxy| {
         let etcd = plaintext_etcd(cluster, NODE_1);
         let pg = Patroni::new("pg").on(NODES).etcd(&etcd).database("app");
         proxy.postgres(&cluster.add(pg.loop_wait("2s")))
@@ -53,7 +53,7 @@ fn patroni_needs_a_standby_for_commits_and_wal_for_reads() {
 #[test]
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn streaming_needs_a_standby_for_commits_and_wal_for_reads() {
-    passes("postgresql", |cluster, proxy| {
+    assert_passes("postgresql", |cluster, proxy| {
         proxy.postgres(&cluster.add(Streaming::new("pg").on(NODES).database("app")))
     });
 }

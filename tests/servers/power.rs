@@ -8,7 +8,7 @@ use lurus_spec::prelude::*;
 use lurus_spec::settings::{Record, Subject};
 use serde_json::{Value, json};
 
-use super::nats::{deployment, run_in, seeded, some_of};
+use super::nats::{apply_random_changes, deployment, run_in, seeded_rng};
 use crate::compiled::{compiled, read};
 use crate::rules::site::{NODE_1, NODE_2, NODE_3, NODES, empty, plaintext_etcd};
 
@@ -50,9 +50,9 @@ fn redis_repairs_the_end_of_its_file_and_the_runbook_the_middle() {
     let compiled = compiled(&cluster);
     let procedures = compiled.plans["hosts"].operations.values().flatten();
     let steps = procedures.flat_map(|procedure| &procedure.steps);
-    let mut acts = steps.flat_map(|step| &step.actions);
-    let repair = acts.find_map(|(_, act)| {
-        let MemberAction::Instead(args) = act else {
+    let mut actions = steps.flat_map(|step| &step.actions);
+    let repair = actions.find_map(|(_, action)| {
+        let MemberAction::RunOneOff(args) = action else {
             return None;
         };
         Some(args.last()?.resolve(|_| String::new()))
@@ -76,10 +76,10 @@ fn redis_keeps_nothing_of_an_earlier_description() {
         |it| it.directive("notify-keyspace-events Ex"),
         |it| it.directive("maxclients 2000"),
     ];
-    let mut random = seeded();
+    let mut random = seeded_rng();
     let deployments = (0..5).map(|_| {
         let mut cluster = empty();
-        cluster.add(some_of(
+        cluster.add(apply_random_changes(
             &mut random,
             Redis::new("single").on([NODE_1]),
             &changes,

@@ -22,7 +22,7 @@ echo 2
 "#;
 
 /// The modules that the repository shares with the members.
-const SHARED: [&str; 3] = ["history.py", "lifeline.py", "stanza.py"];
+const SHARED_MODULES: [&str; 3] = ["history.py", "lifeline.py", "stanza.py"];
 
 /// A volume, and the program beside it.
 struct Repository(TempDir);
@@ -35,7 +35,8 @@ impl Repository {
             ("shelf-books.sh", BOOKS),
             ("backups.sh", "exec python3 backups.py \"$@\" 2>&1\n"),
         ]);
-        let shared = SHARED.map(|name| program.join("../../postgres/common/archive").join(name));
+        let shared =
+            SHARED_MODULES.map(|name| program.join("../../postgres/common/archive").join(name));
         let files = fs::read_dir(program).unwrap();
         for path in files.map(|file| file.unwrap().path()).chain(shared) {
             fs::copy(&path, own.path().join(path.file_name().unwrap())).unwrap();
@@ -44,9 +45,9 @@ impl Repository {
         fs::create_dir(&volume).unwrap();
         let file = own.path().join("repository.py");
         let text = fs::read_to_string(&file).unwrap();
-        let here = text.replace("/var/lib/postgresql/data", volume.to_str().unwrap());
-        assert_ne!(here, text);
-        fs::write(file, here).unwrap();
+        let local_text = text.replace("/var/lib/postgresql/data", volume.to_str().unwrap());
+        assert_ne!(local_text, text);
+        fs::write(file, local_text).unwrap();
         let repository = Self(own);
         repository.describe(1_000_000_000, Value::Null);
         repository
@@ -91,7 +92,7 @@ impl Repository {
     }
 
     /// Changes the pass from `one` to `two`.
-    fn renew(&self, pass: &str) {
+    fn rotate_passphrase(&self, pass: &str) {
         let line = "printf 'two\\none\\n' | python3 backups.py renew";
         fs::write(self.0.path().join("renew.sh"), line).unwrap();
         let mut renew = shell(&self.0, "renew.sh");
@@ -101,7 +102,7 @@ impl Repository {
     }
 
     /// The files with parts of copies.
-    fn parts(&self) -> Vec<PathBuf> {
+    fn part_files(&self) -> Vec<PathBuf> {
         let folders = fs::read_dir(self.0.path().join("volume/restic/data")).unwrap();
         let files = folders.flat_map(|folder| fs::read_dir(folder.unwrap().path()).unwrap());
         files.map(|file| file.unwrap().path()).collect()
@@ -120,7 +121,7 @@ impl Repository {
     }
 
     /// The time of each copy, and what follows it.
-    fn moments(&self, pass: &str) -> Vec<(String, String)> {
+    fn restore_points(&self, pass: &str) -> Vec<(String, String)> {
         let output = self.output_of(pass, &["moments", "shelf"]);
         let lines = output.lines().map(|line| {
             let (time, rest) = line.strip_prefix("shelf  ").expect(line).split_at(22);
@@ -149,7 +150,7 @@ fn the_newest_copy_is_what_the_store_has() {
     .unwrap();
     std::thread::sleep(std::time::Duration::from_secs(1));
     repository.check("one", &["copy", "shelf"], "shelf is backed up");
-    let copies = repository.moments("one");
+    let copies = repository.restore_points("one");
     let [(first, _), (second, what)] = &copies[..] else {
         panic!("{copies:?}");
     };
@@ -172,7 +173,7 @@ fn the_newest_copy_is_what_the_store_has() {
         &["restore", "shelf", first, "--yes"],
         "\nrestore\nrestored into shelf: 2 things\n",
     );
-    assert!(repository.moments("one")[1].1.contains("superseded"));
+    assert!(repository.restore_points("one")[1].1.contains("superseded"));
     let newest = format!("The backup of {first} has ");
     repository.check(
         "one",
@@ -184,7 +185,7 @@ fn the_newest_copy_is_what_the_store_has() {
         &["restore", "shelf", second, "--yes"],
         "restored into shelf",
     );
-    assert_eq!(repository.moments("one"), copies);
+    assert_eq!(repository.restore_points("one"), copies);
 }
 
 #[test]
@@ -192,11 +193,11 @@ fn the_newest_copy_is_what_the_store_has() {
 fn another_pass_opens_the_same_copies() {
     let repository = Repository::new();
     repository.output_of("one", &["copy", "shelf"]);
-    let copies = repository.moments("one");
+    let copies = repository.restore_points("one");
     // An interrupted change begins again.
     for _ in 0..2 {
-        repository.renew("one");
-        assert_eq!(repository.moments("two"), copies);
+        repository.rotate_passphrase("one");
+        assert_eq!(repository.restore_points("two"), copies);
         repository.check("one", &["moments"], "made with another passphrase");
     }
 }
@@ -211,19 +212,19 @@ fn damage_is_found_and_not_in_the_next_copy() {
         repository.output_of("one", &["copy", "shelf"])
     };
     copy();
-    let oldest = repository.parts();
+    let oldest = repository.part_files();
     copy();
     for part in oldest {
         fs::remove_file(part).unwrap();
     }
-    let [_, second] = &repository.moments("one")[..] else {
+    let [_, second] = &repository.restore_points("one")[..] else {
         panic!("two copies");
     };
     repository.check("one", &["try", "shelf"], "Some backups are damaged.");
     let output = copy();
     assert!(output.contains("was damaged, and is deleted"), "{output}");
     repository.check("one", &["try", "shelf"], "passed its restore test");
-    let copies = repository.moments("one");
+    let copies = repository.restore_points("one");
     assert_eq!((copies.len(), &copies[0]), (2, second));
 
     // Now every copy is damaged, and the books stay as they are: restic would take them for stored.
@@ -234,7 +235,7 @@ fn damage_is_found_and_not_in_the_next_copy() {
     )
     .unwrap();
     copy();
-    for part in repository.parts() {
+    for part in repository.part_files() {
         let mut content = fs::read(&part).unwrap();
         content[40] ^= 1;
         fs::remove_file(&part).unwrap();
@@ -247,7 +248,7 @@ fn damage_is_found_and_not_in_the_next_copy() {
         "{output}"
     );
     repository.check("one", &["try", "shelf"], "passed its restore test");
-    assert_eq!(repository.moments("one").len(), 1);
+    assert_eq!(repository.restore_points("one").len(), 1);
 }
 
 /// What has changed since a damaged backup is of no use.
@@ -396,13 +397,13 @@ fn only_a_new_repository_locks_out_a_leaked_passphrase() {
     };
     repository.check("one", &["copy", "shelf"], "shelf is backed up");
     assert!(shell("cp -r volume/restic/keys leaked"));
-    repository.renew("one");
+    repository.rotate_passphrase("one");
     repository.check("two", &["copy", "shelf"], "shelf is backed up");
     assert!(leak_opens());
     repository.check("two", &["start-over"], "the repository is empty");
     repository.check("two", &["copy", "shelf"], "shelf is backed up");
     assert!(!leak_opens());
-    assert_eq!(repository.moments("two").len(), 1);
+    assert_eq!(repository.restore_points("two").len(), 1);
     let advice = "set aside: once nobody needs them, delete ";
     repository.check("two", &["compare"], advice);
 }
@@ -446,7 +447,7 @@ fn another_pass_opens_the_archive_of_postgresql_too() {
         let (opens, fails) = ("status: error (no valid backups)", "status: error (other)");
         assert_eq!((&*status("one"), &*status("two")), (opens, fails));
         for _ in 0..2 {
-            repository.renew("one");
+            repository.rotate_passphrase("one");
             assert_eq!((&*status("one"), &*status("two")), (fails, opens));
         }
     }
@@ -464,7 +465,7 @@ fn copies_of_the_former_release_come_back_and_expire() {
         .args([&previous, &volume])
         .status();
     assert!(copied.unwrap().success());
-    let copies = repository.moments("one");
+    let copies = repository.restore_points("one");
     let [(time, _)] = &copies[..] else {
         panic!("{copies:?}");
     };
@@ -502,12 +503,15 @@ fn a_bucket_that_is_away_does_not_end_the_repository() {
     repository.describe(1, away);
     let mut serve = repository.command("one", &["serve"]);
     let mut serve = serve.stdout(Stdio::piped()).spawn().unwrap();
-    let mut said = String::new();
+    let mut output_text = String::new();
     let mut output = BufReader::new(serve.stdout.take().unwrap());
-    output.read_line(&mut said).unwrap();
+    output.read_line(&mut output_text).unwrap();
     let status = serve.try_wait().unwrap();
     serve.kill().unwrap();
     serve.wait().unwrap();
-    assert!(said.starts_with("the bucket cannot be reached: "), "{said}");
+    assert!(
+        output_text.starts_with("the bucket cannot be reached: "),
+        "{output_text}"
+    );
     assert_eq!(status, None);
 }

@@ -204,7 +204,7 @@ fn files() -> Vec<(String, String)> {
         format!("groups:\n- name: a\n  rules:\n  - alert: A\n    expr: {expression}\n    {rest}\n")
     };
     let own = EXPRESSIONS.iter().copied().map(str::to_owned);
-    let mut files: Vec<(String, String)> = promql::calls()
+    let mut files: Vec<(String, String)> = promql::sample_calls()
         .chain(own)
         .map(|expression| (alert(&expression, ""), expression))
         .collect();
@@ -232,11 +232,16 @@ fn files() -> Vec<(String, String)> {
 }
 
 /// Whether Lurus takes a rule file for this release.
-fn is_taken(text: &str, release: &Version) -> bool {
+fn is_accepted(text: &str, release: &Version) -> bool {
     let rules = CustomRules::read(&RuleFile::new("spec/rules/a.yml", text.to_owned()));
     let is_valid = |expression: &str| {
-        let query = promql::read(expression);
-        query.is_ok_and(|query| query.features.iter().all(|feature| release.has(feature)))
+        let query = promql::parse(expression);
+        query.is_ok_and(|query| {
+            query
+                .features
+                .iter()
+                .all(|feature| release.has_feature(feature))
+        })
     };
     rules.errors.is_empty()
         && rules
@@ -280,7 +285,7 @@ fn rules_are_judged_as_the_server_does() {
     let differ = files
         .iter()
         .zip(judged.lines())
-        .filter(|((text, _), verdict)| is_taken(text, &release) != (*verdict == "1"));
+        .filter(|((text, _), verdict)| is_accepted(text, &release) != (*verdict == "1"));
     let differ: Vec<String> = differ
         .map(|((_, tried), verdict)| format!("{verdict}: {tried}"))
         .collect();

@@ -38,7 +38,7 @@ fn validate(cluster: &Cluster) -> Output {
     ]);
     docker
         .arg(workload.image.to_string())
-        .args(workload.tries.as_ref().unwrap());
+        .args(workload.config_test.as_ref().unwrap());
     docker.output().unwrap()
 }
 

@@ -24,7 +24,7 @@ fn following_the_advice_for_an_empty_master_loses_no_key() {
             fs::write(member.join(name), &file.text).expect("a file");
         }
     }
-    let mut comparisons = compiled.plans["hosts"].comparisons.values().flatten();
+    let mut comparisons = compiled.plans["hosts"].drift_checks.values().flatten();
     let shards = &comparisons.next().expect("a comparison").command[4..];
     // All servers end with the shell, which is process 1 there.
     let output = Command::new("unshare")

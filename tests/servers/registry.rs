@@ -8,7 +8,7 @@ use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::k3s::K3s;
 
 use crate::compiled::{compiled, read};
-use crate::compiler::logins::private;
+use crate::compiler::logins::private_image_service;
 use crate::doubles::folder;
 
 const TAGS: [&str; 9] = ["1", "2", "3", "4", "5", "6", "7", "8", "missing"];
@@ -37,18 +37,21 @@ fn hosts_log_in_to_pull_and_remove_only_their_old_images() {
         fs::write(path, text.replace("/opt/", &format!("{root}/opt/"))).expect("a file");
     };
     for tag in TAGS {
-        let compiled = compiled(&private(&registry, tag));
+        let compiled = compiled(&private_image_service(&registry, tag));
         for name in ["rollout.sh", "docker-compose.yml"] {
             let text = read(&compiled, &format!("test/hosts/node-1/{name}"));
             write(&format!("releases/{tag}/{name}"), text);
         }
     }
-    let compiled = compiled(&private(&registry, "1"));
+    let compiled = compiled(&private_image_service(&registry, "1"));
     let (hosts, pods) = (&compiled.plans["hosts"], &compiled.plans["k3s"]);
-    write("pull.sh", &Hosts::images(hosts, "node-1", &["web-1"]));
+    write(
+        "pull.sh",
+        &Hosts::prepare_images(hosts, "node-1", &["web-1"]),
+    );
     write(
         "k3s-pull.sh",
-        &K3s::pull(pods, "node-1", &pods.workloads[0].image),
+        &K3s::pull_command(pods, "node-1", &pods.workloads[0].image),
     );
     let mut secrets = K3s::secrets(pods, "generated/test").into_iter();
     let secret = secrets.find(|given| !given.has_variables);

@@ -109,9 +109,9 @@ fn no_request_fails_although_the_application_dies_at_sigterm_and_starts_slowly()
         "beside": service("beside", 0)["instances"],
         "take_out": draining.drain,
         "put_back": draining.undrain,
-        "list": draining.list,
+        "list": draining.list_drained,
         "reload": ["sh", "-c", reload],
-        "compare": plan.comparisons[&nginx.component][0].command,
+        "compare": plan.drift_checks[&nginx.component][0].command,
     });
     fs::write(folder.path().join("plan.json"), scenario.to_string()).expect("a file");
     let status = Command::new("python3")

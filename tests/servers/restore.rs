@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-fn passes(scenario: &str) {
+fn assert_passes(scenario: &str) {
     let mut run = Command::new("bash");
     succeeds(run.args(["servers/restore/run.sh", scenario]));
 }
@@ -17,19 +17,19 @@ fn succeeds(command: &mut Command) {
 #[test]
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn a_corrupt_page_is_reported_and_survived() {
-    passes("corruption");
+    assert_passes("corruption");
 }
 
 #[test]
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn a_target_is_reached_on_any_timeline_or_refused() {
-    passes("targets");
+    assert_passes("targets");
 }
 
 #[test]
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn a_promotion_skips_the_archived_timelines_and_a_failing_archiver_is_named() {
-    passes("timelines");
+    assert_passes("timelines");
 }
 
 #[test]
@@ -46,37 +46,37 @@ fn no_promotion_overwrites_an_archived_history() {
 #[test]
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn a_standby_catches_up_from_the_archive_and_no_promotion_waits_for_it() {
-    passes("standby");
+    assert_passes("standby");
 }
 
 #[test]
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn tables_and_databases_are_restored_beside_the_live_ones_and_swapped() {
-    passes("beside");
+    assert_passes("beside");
 }
 
 #[test]
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn a_copy_is_complete_and_scrubbed_or_changes_nothing() {
-    passes("copy");
+    assert_passes("copy");
 }
 
 #[test]
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn missing_rows_are_merged_and_hard_schemas_come_back_from_one_recovery() {
-    passes("merge");
+    assert_passes("merge");
 }
 
 #[test]
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn missing_rows_never_get_another_parent() {
-    passes("families");
+    assert_passes("families");
 }
 
 #[test]
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn the_recovered_server_answers_gives_way_and_ends_with_its_command() {
-    passes("past");
+    assert_passes("past");
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn a_whole_store_is_recovered_before_it_is_switched() {
 #[test]
 #[ignore = "needs Docker and the images; .ci/run has them"]
 fn random_schemas_come_back_in_each_way() {
-    passes("random");
+    assert_passes("random");
 }
 
 #[test]

@@ -11,7 +11,7 @@ const NATS: &str = include_str!("../../lurus-spec/src/product/nats/copies.py");
 const CLICKHOUSE: &str = include_str!("../../lurus-spec/src/product/clickhouse/copies.py");
 
 /// Talks to the server with the words of the program that copies, which it reads up to its end.
-const TALK: &str = r#"
+const CLIENT_SCRIPT: &str = r#"
 import os, shutil, sys
 text = open("copies.py").read()
 exec(text[:text.index("os.umask(0o077)")])
@@ -46,7 +46,7 @@ impl Store {
         drop(free);
         let files = [
             ("copies.py", copies),
-            ("talk.py", TALK),
+            ("talk.py", CLIENT_SCRIPT),
             ("start.sh", command),
         ];
         let folder = folder(&files);
@@ -90,12 +90,12 @@ impl Store {
         }
     }
 
-    fn copies(&self, args: &[&str]) -> Result<String, String> {
+    fn run_backup_program(&self, args: &[&str]) -> Result<String, String> {
         self.run(&[&["python3", "copies.py"], args].concat())
     }
 
     #[track_caller]
-    fn talk(&self, python: &str) -> String {
+    fn run_client(&self, python: &str) -> String {
         let output = self.run(&["python3", "talk.py", python]);
         output.unwrap_or_else(|error| panic!("{python}: {error}"))
     }
@@ -145,18 +145,21 @@ fn keys_come_back_and_newer_ones_stay() {
     ask("mset user:1 old user:2 old session:1 old");
     ask("set session:2 old ex 3000");
     // Keys that expire are copied, but nobody can count on them.
-    assert_eq!(store.copies(&["copy"]), number(3));
-    assert_eq!(store.copies(&["try"]), number(3));
+    assert_eq!(store.run_backup_program(&["copy"]), number(3));
+    assert_eq!(store.run_backup_program(&["try"]), number(3));
     assert!(
         store
-            .copies(&["restore"])
+            .run_backup_program(&["restore"])
             .is_err_and(|why| why.contains("holds 4 keys"))
     );
     ask("set user:1 new");
     ask("del user:2 session:1 session:2");
-    assert_eq!(store.copies(&["restore", "session:*"]), number(2));
+    assert_eq!(
+        store.run_backup_program(&["restore", "session:*"]),
+        number(2)
+    );
     assert_eq!(ask("exists user:2"), "0");
-    assert_eq!(store.copies(&["restore", "*"]), number(1));
+    assert_eq!(store.run_backup_program(&["restore", "*"]), number(1));
     assert_eq!(ask("get user:1"), "new");
     assert_eq!(ask("ttl session:1"), "-1");
     assert_ne!(ask("ttl session:2"), "-1");
@@ -164,7 +167,7 @@ fn keys_come_back_and_newer_ones_stay() {
     store
         .run(&["env", "LC_ALL=C", "sed", "-i", "s/old/odd/", "shard-1.rdb"])
         .unwrap();
-    let why = store.copies(&["try"]).unwrap_err();
+    let why = store.run_backup_program(&["try"]).unwrap_err();
     assert!(why.contains("Wrong RDB checksum"), "{why}");
 }
 
@@ -187,19 +190,19 @@ fn every_database_is_backed_up_and_restored() {
     for database in databases {
         ask(database, &format!("set job in-{database}"));
     }
-    assert_eq!(store.copies(&["copy"]), number(3));
-    assert_eq!(store.copies(&["try"]), number(3));
+    assert_eq!(store.run_backup_program(&["copy"]), number(3));
+    assert_eq!(store.run_backup_program(&["try"]), number(3));
 
     ask(0, "del job");
-    let refused = store.copies(&["restore"]);
+    let refused = store.run_backup_program(&["restore"]);
     assert!(refused.is_err_and(|why| why.contains("holds 2 keys")));
     ask(1, "set job newer");
     ask(15, "del job");
-    assert_eq!(store.copies(&["restore", "job"]), number(2));
+    assert_eq!(store.run_backup_program(&["restore", "job"]), number(2));
     assert_eq!(values(), ["in-0", "newer", "in-15"]);
 
     ask(0, "flushall");
-    assert_eq!(store.copies(&["restore"]), number(3));
+    assert_eq!(store.run_backup_program(&["restore"]), number(3));
     assert_eq!(values(), ["in-0", "in-1", "in-15"]);
 }
 
@@ -216,24 +219,24 @@ fn a_stream_comes_back_and_newer_messages_stay() {
     ];
     let store = Store::start("nats-server", NATS, &start, &env);
     // The stream may become larger than the disk of the backups.
-    store.talk("stream('ORDERS', max_bytes=shutil.disk_usage('.').free * 7 // 10); put('orders.a', '1', '2', '3')");
-    store.talk("stream('JOBS', retention='workqueue'); put('jobs.a', '1', '2')");
-    store.talk("stream('KV_set', subjects=['$KV.set.>'], max_msgs_per_subject=1)");
-    store.talk("put('$KV.set.a', 'old'); put('$KV.set.b', 'old')");
+    store.run_client("stream('ORDERS', max_bytes=shutil.disk_usage('.').free * 7 // 10); put('orders.a', '1', '2', '3')");
+    store.run_client("stream('JOBS', retention='workqueue'); put('jobs.a', '1', '2')");
+    store.run_client("stream('KV_set', subjects=['$KV.set.>'], max_msgs_per_subject=1)");
+    store.run_client("put('$KV.set.a', 'old'); put('$KV.set.b', 'old')");
     // Messages that expire by themselves are copied, but nobody can count on them in a later drill.
-    store.talk("stream('SHORT', allow_msg_ttl=True)");
+    store.run_client("stream('SHORT', allow_msg_ttl=True)");
     let expires = "NATS/1.0\\r\\nNats-TTL: 1h\\r\\n\\r\\n";
-    store.talk(&format!("put('short.a', '1', '2', header='{expires}')"));
-    assert_eq!(store.copies(&["copy"]), number(7));
-    assert_eq!(store.copies(&["try"]), number(9));
+    store.run_client(&format!("put('short.a', '1', '2', header='{expires}')"));
+    assert_eq!(store.run_backup_program(&["copy"]), number(7));
+    assert_eq!(store.run_backup_program(&["try"]), number(9));
     assert!(
         store
-            .copies(&["restore"])
+            .run_backup_program(&["restore"])
             .is_err_and(|why| why.contains("holds messages"))
     );
 
     // While a server checks a stream, it takes no messages.
-    let asked = store.talk(
+    let asked = store.run_client(
         "ask = nats.ask; nats.ask = lambda *words: print(words, end=' ') or ask(*words); nats.save('ORDERS')",
     );
     assert!(
@@ -241,31 +244,32 @@ fn a_stream_comes_back_and_newer_messages_stay() {
         "{asked}"
     );
 
-    store.talk("nats.ask('STREAM.DELETE.JOBS')");
-    assert_eq!(store.copies(&["restore", "JOBS"]), number(2));
+    store.run_client("nats.ask('STREAM.DELETE.JOBS')");
+    assert_eq!(store.run_backup_program(&["restore", "JOBS"]), number(2));
     // Now it is in use, and what it lacks may be done.
     assert!(
         store
-            .copies(&["restore", "JOBS"])
+            .run_backup_program(&["restore", "JOBS"])
             .is_err_and(|why| why.contains("may already have been processed"))
     );
 
-    store.talk("nats.ask('STREAM.MSG.DELETE.ORDERS', {'seq': 2}); put('orders.a', '4')");
-    assert_eq!(store.copies(&["restore", "ORDERS"]), number(1));
-    assert_eq!(store.copies(&["restore", "ORDERS"]), number(0));
+    store.run_client("nats.ask('STREAM.MSG.DELETE.ORDERS', {'seq': 2}); put('orders.a', '4')");
+    assert_eq!(store.run_backup_program(&["restore", "ORDERS"]), number(1));
+    assert_eq!(store.run_backup_program(&["restore", "ORDERS"]), number(0));
 
     let deleted = "NATS/1.0\\r\\nKV-Operation: DEL\\r\\n\\r\\n";
-    store.talk(&format!(
+    store.run_client(&format!(
         "put('$KV.set.a', '', header='{deleted}'); put('$KV.set.b', 'new')"
     ));
-    assert_eq!(store.copies(&["restore", "KV_*"]), number(1));
-    let values = store.talk("print(last('KV_set', '$KV.set.a'), last('KV_set', '$KV.set.b'))");
+    assert_eq!(store.run_backup_program(&["restore", "KV_*"]), number(1));
+    let values =
+        store.run_client("print(last('KV_set', '$KV.set.a'), last('KV_set', '$KV.set.b'))");
     assert_eq!(values, "b2xk bmV3");
 
     // A byte changes on the server's disk, in a block that is full.
-    store.talk("stream('ROT', max_bytes=2**20 * 64); put('rot.a', 'first', 'needle', *['x' * 10000] * 2000)");
-    store.talk("file = open('data/jetstream/$G/streams/ROT/msgs/1.blk', 'r+b'); file.seek(file.read().index(b'needle')); file.write(b'N'); file.close()");
-    store.copies(&["copy"]).unwrap();
-    let why = store.copies(&["try"]).unwrap_err();
+    store.run_client("stream('ROT', max_bytes=2**20 * 64); put('rot.a', 'first', 'needle', *['x' * 10000] * 2000)");
+    store.run_client("file = open('data/jetstream/$G/streams/ROT/msgs/1.blk', 'r+b'); file.seek(file.read().index(b'needle')); file.write(b'N'); file.close()");
+    store.run_backup_program(&["copy"]).unwrap();
+    let why = store.run_backup_program(&["try"]).unwrap_err();
     assert!(why.contains("ROT is corrupt"), "{why}");
 }

@@ -73,7 +73,7 @@ impl Project {
         }
     }
 
-    fn attempt(&self, script: &str) -> Result<String, String> {
+    fn try_run(&self, script: &str) -> Result<String, String> {
         let mut shell = Command::new("sh");
         shell.args(["-ec", &format!("{FUNCTIONS}{script}")]);
         let output = shell.current_dir(&self.folder).output().expect("a shell");
@@ -87,12 +87,12 @@ impl Project {
 
     #[track_caller]
     fn run(&self, script: &str) -> String {
-        self.attempt(script).expect(script)
+        self.try_run(script).expect(script)
     }
 
     #[track_caller]
-    fn refuses(&self, script: &str, why: &str) -> String {
-        let output = self.attempt(script).expect_err(script);
+    fn assert_refuses(&self, script: &str, why: &str) -> String {
+        let output = self.try_run(script).expect_err(script);
         assert!(output.contains(why), "{script}: {output}");
         output
     }
@@ -101,12 +101,12 @@ impl Project {
 impl Drop for Project {
     fn drop(&mut self) {
         let _ =
-            self.attempt("TOKEN=none docker compose down --volumes --remove-orphans --timeout 0");
-        let _ = self.attempt(&format!("docker image rm {}", self.image()));
+            self.try_run("TOKEN=none docker compose down --volumes --remove-orphans --timeout 0");
+        let _ = self.try_run(&format!("docker image rm {}", self.image()));
     }
 }
 
-fn pinned(name: &str) -> String {
+fn pinned_image(name: &str) -> String {
     let pin = images().into_iter().find(|pin| pin.name.as_str() == name);
     pin.expect("a pin").image.to_string()
 }
@@ -133,7 +133,7 @@ fn application(name: &str, more: &str) -> Project {
 fn nats_without_a_shell_reads_its_password_from_a_file_and_gets_a_new_one() {
     let project = Project::new(
         "password",
-        &format!("FROM {}\nRUN rm /bin/sh\n", pinned("nats")),
+        &format!("FROM {}\nRUN rm /bin/sh\n", pinned_image("nats")),
     );
     let nats = |user: &str| {
         service("web")
@@ -159,10 +159,10 @@ fn nats_without_a_shell_reads_its_password_from_a_file_and_gets_a_new_one() {
     };
     project.describe([nats("app")]);
     project.write(".env", "TOKEN='first & $HOME'\n");
-    project.refuses("up", "fill-secrets.sh");
+    project.assert_refuses("up", "fill-secrets.sh");
     project.run("sh fill-secrets.sh; sh check-images.sh web-1; up");
     assert!(log_in("first & $HOME").contains("PONG"));
-    project.refuses("inside sh -c true", "not found");
+    project.assert_refuses("inside sh -c true", "not found");
     let inspect = || project.run("docker inspect $(docker compose ps --quiet)");
     assert!(!inspect().contains("first &"), "{}", inspect());
 
@@ -172,13 +172,13 @@ fn nats_without_a_shell_reads_its_password_from_a_file_and_gets_a_new_one() {
     assert!(log_in("first & $HOME").contains("Authorization Violation"));
 
     project.describe([nats("other")]);
-    project.refuses("up", "fill-secrets.sh");
+    project.assert_refuses("up", "fill-secrets.sh");
 }
 
 #[test]
 #[ignore = "needs Docker; .ci/run has it"]
 fn nginx_starts_as_root_changes_owners_and_drops_its_privileges() {
-    let project = Project::new("root", &format!("FROM {}\n", pinned("nginx")));
+    let project = Project::new("root", &format!("FROM {}\n", pinned_image("nginx")));
     let config = "user nginx; events {} http { access_log off; client_body_temp_path /store/files;
         server { listen 8000; root /store/files; dav_methods PUT; } }";
     let nginx = || {
@@ -247,11 +247,11 @@ fn each_default_is_relaxed_by_its_line() {
         "touch /inbox/x && test -e /seen/x && ! touch /seen/y",
     ];
     project.write("abilities", &(abilities.join("\n") + "\n"));
-    let able = || {
+    let read_capabilities = || {
         project.run(r#"up; inside sh -c 'while read -r line; do if sh -c "$line"; then echo "$line"; fi; done' < abilities"#)
     };
     project.describe([service("web")]);
-    assert_eq!(able(), "");
+    assert_eq!(read_capabilities(), "");
     project.describe([service("web")
         .entrypoint(["sleep", "600"])
         .own_init()
@@ -266,9 +266,9 @@ fn each_default_is_relaxed_by_its_line() {
         .pids_limit(77)
         .host_path_writable(inbox.as_str(), "/inbox")
         .host_path(inbox.as_str(), "/seen")]);
-    project.refuses("sh check-images.sh web-1", &format!("has no {inbox}"));
+    project.assert_refuses("sh check-images.sh web-1", &format!("has no {inbox}"));
     project.run("mkdir -m 777 inbox; sh check-images.sh web-1");
-    assert_eq!(Vec::from_iter(able().lines()), abilities);
+    assert_eq!(Vec::from_iter(read_capabilities().lines()), abilities);
 }
 
 #[test]
@@ -294,24 +294,24 @@ fn volumes_and_their_owners_are_compared_with_the_image() {
     let project = application("volumes", "VOLUME /app/uploads/\n");
     let web = || service("web").volume("uploads", "/app/uploads", "1GiB");
     project.describe([service("web")]);
-    project.refuses(CHECK, r#".volume("uploads", "/app/uploads", "#);
+    project.assert_refuses(CHECK, r#".volume("uploads", "/app/uploads", "#);
     project.describe([service("web").anonymous_volume("/app/uploads")]);
     project.run(CHECK);
     project.describe([web().volume("more", "/absent", "1GiB")]);
-    project.refuses(CHECK, "user 1000 cannot write to the volume at /absent");
+    project.assert_refuses(CHECK, "user 1000 cannot write to the volume at /absent");
 
     let reader = service("reader").shares_read_only(&web().reference(), "uploads", "/app/uploads");
     project.describe([web(), reader]);
     project.run(&format!(
         "{CHECK} reader-1; up; inside touch /app/uploads/photo"
     ));
-    project.refuses(
+    project.assert_refuses(
         "docker compose exec -T reader-1 rm /app/uploads/photo",
         "Read-only",
     );
 
     project.describe([web().user(1001)]);
-    let output = project.refuses(CHECK, "write `.user(1000)`");
+    let output = project.assert_refuses(CHECK, "write `.user(1000)`");
     let chown = output.lines().rev().nth(1).expect("a command");
     project.run(&chown.replace("busybox", BUSYBOX));
     project.run(&format!("{CHECK}; up; inside touch /app/uploads/photo"));

@@ -11,70 +11,70 @@ use crate::command;
 use crate::doubles::folder;
 
 /// The refused files: the file, the judge, and the change that breaks the file.
-const BROKEN: [(&str, &str, Break); 12] = [
+const BROKEN_FILES: [(&str, &str, Corruption); 12] = [
     (
         "minimal/local/docker-compose.nobody.yml",
         "docker compose config",
-        Break::Append("services: { a: { image: \"a:1\", depends_on: [nobody] } }\n"),
+        Corruption::Append("services: { a: { image: \"a:1\", depends_on: [nobody] } }\n"),
     ),
     (
         "minimal/local/docker-compose.misspelt.yml",
         "check-jsonschema",
-        Break::Append("services: { a: { image: \"a:1\", restrat: always } }\n"),
+        Corruption::Append("services: { a: { image: \"a:1\", restrat: always } }\n"),
     ),
     (
         "minimal/local/config/redis-2/redis/start.sh",
         "sh -n",
-        Break::Append("if\n"),
+        Corruption::Append("if\n"),
     ),
     (
         "minimal/local/config/haproxy-2/haproxy/haproxy.cfg",
         "haproxy -c",
-        Break::Append("  no-such-keyword\n"),
+        Corruption::Append("  no-such-keyword\n"),
     ),
     (
         "minimal/local/config/nats-2/nats/nats.conf",
         "nats-server -t",
-        Break::Append("no_such_field: 1\n"),
+        Corruption::Append("no_such_field: 1\n"),
     ),
     (
         "minimal/local/config/pg-2/patroni/patroni.yml",
         "patroni --validate-config",
-        Break::Append("restapi: 5\n"),
+        Corruption::Append("restapi: 5\n"),
     ),
     (
         "minimal/local/config/redis-3/redis/redis.conf",
         "redis-server",
-        Break::Append("no-such-directive 1\n"),
+        Corruption::Append("no-such-directive 1\n"),
     ),
     (
         "minimal/local/docker-compose.pg-ha.yml etcd-1",
         "etcd",
-        Break::Replace("--election-timeout=", "--no-such-flag="),
+        Corruption::Replace("--election-timeout=", "--no-such-flag="),
     ),
     (
         "minimal/hosts/node-2/system/etc/nftables.conf",
         "nft -c",
-        Break::Replace("tcp dport", "tcp no-such-field"),
+        Corruption::Replace("tcp dport", "tcp no-such-field"),
     ),
     (
         "minimal/hosts/node-2/system/etc/keepalived/keepalived.conf",
         "keepalived -t",
-        Break::Replace("advert_int", "no_such_keyword"),
+        Corruption::Replace("advert_int", "no_such_keyword"),
     ),
     (
         "minimal/hosts/node-2/system/etc/systemd/system/lurus-minimal.differences.service",
         "systemd-analyze verify",
-        Break::Replace("TimeoutStartSec", "NoSuchSetting"),
+        Corruption::Replace("TimeoutStartSec", "NoSuchSetting"),
     ),
     (
         "minimal/hosts/node-2/system/etc/systemd/system/lurus-minimal.differences.timer",
         "systemd-analyze verify",
-        Break::Replace("5min", "no-such-span"),
+        Corruption::Replace("5min", "no-such-span"),
     ),
 ];
 
-enum Break {
+enum Corruption {
     /// Appends text to the file, which may be new.
     Append(&'static str),
     /// Replaces the first match.
@@ -85,27 +85,30 @@ enum Break {
 #[ignore = "needs the programs that judge; .ci/run has them"]
 fn each_judge_refuses_what_its_program_would_refuse() {
     let dir = copy();
-    for (artifact, _, how) in &BROKEN {
+    for (artifact, _, how) in &BROKEN_FILES {
         let file = dir.path().join(artifact.split(' ').next().unwrap());
         let old = fs::read_to_string(&file).unwrap_or_default();
         let new = match how {
-            Break::Append(text) => format!("{old}{text}"),
-            Break::Replace(from, to) => old.replacen(from, to, 1),
+            Corruption::Append(text) => format!("{old}{text}"),
+            Corruption::Replace(from, to) => old.replacen(from, to, 1),
         };
         assert_ne!(old, new, "{artifact} is not broken");
         fs::write(file, new).unwrap();
     }
     let (code, out, _) = verify(&dir, None, &["--fetch"]);
     let mut refused = 0;
-    for (artifact, judge, _) in &BROKEN {
-        match result(&out, artifact, judge) {
+    for (artifact, validator, _) in &BROKEN_FILES {
+        match result(&out, artifact, validator) {
             "failed" => {
-                let message = format!("failed: {artifact}, checked by {judge}\n  ");
-                assert!(out.contains(&message), "{judge} does not say why:\n{out}");
+                let message = format!("failed: {artifact}, checked by {validator}\n  ");
+                assert!(
+                    out.contains(&message),
+                    "{validator} does not say why:\n{out}"
+                );
                 refused += 1;
             }
-            "skipped" => print_skipped(judge),
-            result => panic!("{artifact}, broken, is {result} for {judge}:\n{out}"),
+            "skipped" => print_skipped(validator),
+            result => panic!("{artifact}, broken, is {result} for {validator}:\n{out}"),
         }
     }
     // `sh` is everywhere.
@@ -113,14 +116,14 @@ fn each_judge_refuses_what_its_program_would_refuse() {
     assert_eq!(code, Some(1));
     for line in out.lines().filter(|line| line.ends_with(" failed")) {
         // The two compose files are refused by both judges of compose files.
-        let is_broken = |(artifact, ..): &(&str, &str, Break)| line.starts_with(artifact);
-        assert!(BROKEN.iter().any(is_broken), "{line}");
+        let is_broken = |(artifact, ..): &(&str, &str, Corruption)| line.starts_with(artifact);
+        assert!(BROKEN_FILES.iter().any(is_broken), "{line}");
     }
 }
 
 /// Prints to the terminal, which the test runner does not capture, so that users see which tests were skipped.
-fn print_skipped(judge: &str) {
-    let message = format!("  left out: {judge} (`cargo xtask verify` says how to get it)\n");
+fn print_skipped(validator: &str) {
+    let message = format!("  left out: {validator} (`cargo xtask verify` says how to get it)\n");
     std::io::stderr().write_all(message.as_bytes()).unwrap();
 }
 
@@ -212,11 +215,11 @@ fn copy() -> TempDir {
 /// Runs `verify` with the judges on the PATH, or only with those in a folder. Returns its exit code, its output and its errors.
 fn verify(
     generated: &TempDir,
-    judges: Option<&TempDir>,
+    validators: Option<&TempDir>,
     arguments: &[&str],
 ) -> (Option<i32>, String, String) {
     let mut command = command(generated.path(), &["verify"]);
-    if let Some(folder) = judges {
+    if let Some(folder) = validators {
         command.env("PATH", folder.path());
     }
     let output = command.args(arguments).output().unwrap();
@@ -226,11 +229,11 @@ fn verify(
 }
 
 /// The last column of a row.
-fn result<'a>(out: &'a str, artifact: &str, judge: &str) -> &'a str {
+fn result<'a>(out: &'a str, artifact: &str, validator: &str) -> &'a str {
     let row = out.lines().find(|line| {
         let rest = line.strip_prefix(artifact).unwrap_or_default();
-        rest.starts_with("  ") && rest.trim_start().starts_with(&format!("{judge}  "))
+        rest.starts_with("  ") && rest.trim_start().starts_with(&format!("{validator}  "))
     });
-    let row = row.unwrap_or_else(|| panic!("no row of {judge} on {artifact}:\n{out}"));
+    let row = row.unwrap_or_else(|| panic!("no row of {validator} on {artifact}:\n{out}"));
     row.rsplit(' ').next().unwrap()
 }

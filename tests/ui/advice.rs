@@ -9,7 +9,7 @@ pub(crate) type Edit = (&'static str, &'static str);
 
 const WEB_HOSTS: &str = "images::WEB)\n            .on(hosts)";
 const EDGE_HOSTS: &str = "Nginx::new(\"edge\")\n            .on(hosts.take(3))";
-const TOLD_PORT: &str = r#".env("PORT", Own::port("http"))"#;
+const PORT_FROM_ENV: &str = r#".env("PORT", Own::port("http"))"#;
 const PORT: &str = r#".port("http", 8000)"#;
 const USER: &str = ".user(10001)";
 const BEFORE_WEB: &str = "let web =";
@@ -37,7 +37,7 @@ const CASES: &[(&str, &[Edit], &[Edit])] = &[
     ("L0204", &[(EDGE_HOSTS, r#"Nginx::new("edge").on([hosts[0]])"#)], &[(CLAIM, "@«.except(&edge)»")]),
     ("L0204", &[("hosts.take(2))", "hosts.take(1))")], &[(CLAIM, "@«.except(&prometheus)»")]),
     ("L0204", &[LOG, ROUTE_TO_LOG, (CLAIM, "@.except(&log)")], &[(".on([hosts[0]])", "«.on(hosts.take(2))»")]),
-    ("L0301", &[(PORT, r#".port("http", 80)"#), (TOLD_PORT, "")], &[(r#".port("http", 80)"#, r#"«.port("http", 8000).fixed_port("http", 80)»"#)]),
+    ("L0301", &[(PORT, r#".port("http", 80)"#), (PORT_FROM_ENV, "")], &[(r#".port("http", 80)"#, r#"«.port("http", 8000).fixed_port("http", 80)»"#)]),
     ("L0406", &[(PORT, r#"@.env("A", secret!("mail"))"#)], &[(BEFORE_WEB, r#"«cluster.secret("mail")»; @"#)]),
     ("L0408", &[(".etcd(&etcd)", "")], &[(r#".database("app")"#, "@«.etcd(&etcd)»")]),
     (
@@ -57,8 +57,8 @@ const CASES: &[(&str, &[Edit], &[Edit])] = &[
         &[(USER, r#"@.env("SMTP_PASS", "hunter2")"#)],
         &[(BEFORE_WEB, r#"«cluster.secret("smtp-pass")»; @"#), (PASSWORD, r#"«.env("SMTP_PASS", secret!("smtp-pass"))»"#)],
     ),
-    ("L1215", &[(TOLD_PORT, ".replicas(2)")], &[(PORT, r#"@«.env("PORT", Own::port("http"))»"#)]),
-    ("L1215", &[(TOLD_PORT, ".replicas(2)")], &[(PORT, r#"@«.fixed_port("http", 8000)»"#)]),
+    ("L1215", &[(PORT_FROM_ENV, ".replicas(2)")], &[(PORT, r#"@«.env("PORT", Own::port("http"))»"#)]),
+    ("L1215", &[(PORT_FROM_ENV, ".replicas(2)")], &[(PORT, r#"@«.fixed_port("http", 8000)»"#)]),
     ("L1221", &[API, (".take(2)).port", ").port"), (PORT, r#"@.env("A", "http://api")"#)], &[(r#""http://api""#, "«api.url()»")]),
     ("L1221", &[(PORT, r#"@.env("PGHOST", "pg-1")"#)], &[(r#""pg-1""#, "«pg.primary().host()»")]),
     ("L1229", &[(PORT, r#"@.migrate(["true"]).migrate_timeout("1h")"#)], &[(PROXY, r#"@«.session_timeout("1h")»"#)]),

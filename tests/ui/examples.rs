@@ -19,7 +19,7 @@ const READER_COMPONENTS: &str = r#"
 "#;
 
 /// What a block may consume.
-const FRESH: &str = r#"
+const CONSUMABLE_VALUES: &str = r#"
     let mut cluster = Cluster::new("shop", production::inventory());
     let service = Service::new("web", images::WEB);
 "#;
@@ -37,10 +37,10 @@ fn the_examples_of_the_manual_compile_in_the_template() {
     });
     let code: String = pages.iter().map(|page| examples_of(page)).collect();
     assert!(
-        code.matches(FRESH).count() > 15,
+        code.matches(CONSUMABLE_VALUES).count() > 15,
         "too few examples:\n{code}"
     );
-    compiles(&format!(
+    assert_compiles(&format!(
         "{}{READER_COMPONENTS}{code}",
         pinned_images(&code)
     ));
@@ -52,12 +52,12 @@ fn the_call_of_every_option_compiles_in_the_template() {
     let mut code = r#"let events = cluster.add(Nats::new("events"));"#.to_owned();
     code += READER_COMPONENTS;
     for manual in BUILT_IN.iter().map(|built_in| built_in.manual) {
-        code += &format!("let it = {};\n", manual.typed_new());
+        code += &format!("let it = {};\n", manual.constructor_syntax());
         for option in manual.all_options().filter(|option| !option.is_required()) {
-            code += &format!("it.clone(){};\n", option.typed());
+            code += &format!("it.clone(){};\n", option.call_syntax());
         }
     }
-    compiles(&code);
+    assert_compiles(&code);
 }
 
 /// The examples as one block of statements. Each line ends with its place, for the errors of rustc.
@@ -67,12 +67,16 @@ fn examples_of(page: &Path) -> String {
     for (number, line) in (1..).zip(fs::read_to_string(page).unwrap().lines()) {
         if let Some(language) = line.trim_start().strip_prefix("```") {
             indent = line.find('`').filter(|_| language.starts_with("rust"));
-            code += if indent.is_some() { FRESH } else { ";" };
+            code += if indent.is_some() {
+                CONSUMABLE_VALUES
+            } else {
+                ";"
+            };
         } else if let Some(indent) = indent {
             let line = line.get(indent..).unwrap_or_default();
             if line.starts_with("//") {
                 continue;
-            } else if line.starts_with('.') && code.ends_with(FRESH) {
+            } else if line.starts_with('.') && code.ends_with(CONSUMABLE_VALUES) {
                 code += "service";
             } else if line.starts_with(|c: char| c.is_alphabetic() || c == '"') {
                 // A block may list expressions without semicolons.
@@ -101,7 +105,7 @@ fn pinned_images(code: &str) -> String {
     )
 }
 
-fn compiles(code: &str) {
+fn assert_compiles(code: &str) {
     let folder = tempfile::tempdir().unwrap();
     for rest in code.split("include_str!(\"").skip(1) {
         let name = rest.split('"').next().unwrap();

@@ -28,7 +28,7 @@ static RUSTC: LazyLock<Rustc> = LazyLock::new(Rustc::of_this_build);
 #[test]
 fn a_refusal_underlines_what_was_typed() {
     let out = tempfile::tempdir().expect("a folder of its own");
-    let site = RUSTC.site(out.path());
+    let site = RUSTC.compile_site(out.path());
     let mut wrong = Vec::new();
     let mut cases = 0;
     for folder in ["literal", "component", "inventory"] {
@@ -62,9 +62,12 @@ impl Rustc {
         let mut cargo = Command::new(env!("CARGO"));
         // What cargo tells a test of its package would look like a change to build scripts.
         for (name, _) in std::env::vars_os() {
-            let told = ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"];
+            let cargo_prefixes = ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"];
             let text = name.to_string_lossy();
-            if told.iter().any(|told| text.starts_with(told)) {
+            if cargo_prefixes
+                .iter()
+                .any(|cargo_prefixes| text.starts_with(cargo_prefixes))
+            {
                 cargo.env_remove(&name);
             }
         }
@@ -94,15 +97,16 @@ impl Rustc {
                 continue;
             }
             for library in ["lurus", "lurus_spec"] {
-                let is_it =
+                let is_library =
                     message["target"]["name"] == library && message["profile"]["test"] == false;
-                if is_it && let Some(file) = files.iter().find(|file| file.ends_with(".rlib")) {
+                if is_library && let Some(file) = files.iter().find(|file| file.ends_with(".rlib"))
+                {
                     libraries.insert(library, PathBuf::from(file));
                 }
             }
         }
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(libraries.len(), 2, "{said}");
+        let diagnostics = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(libraries.len(), 2, "{diagnostics}");
         Self {
             libraries,
             folders,
@@ -152,7 +156,7 @@ impl Rustc {
     }
 
     /// Compiles `site.rs` into this folder, and returns the value of `--extern` for it.
-    fn site(&self, out: &Path) -> String {
+    fn compile_site(&self, out: &Path) -> String {
         let mut command = self.command(&Path::new(CASES).join("site.rs"), out, &["lurus_spec"]);
         command.args(["--crate-type=lib", "--emit=metadata"]);
         command.env("OUT_DIR", concat!(env!("OUT_DIR"), "/site"));
@@ -167,19 +171,23 @@ impl Rustc {
         let mut command = self.command(source, out.path(), &["lurus_spec"]);
         command.current_dir(CASES).args(["--extern", site]);
         let output = command.arg("--emit=metadata").output().expect("rustc runs");
-        let said = normalize(&String::from_utf8_lossy(&output.stderr));
+        let diagnostics = normalize(&String::from_utf8_lossy(&output.stderr));
         let expected = case.with_extension("stderr");
         let name = case.file_name().expect("a case has a name");
         let refused = name.to_string_lossy().starts_with("refuses_") || expected.exists();
         if output.status.success() == refused {
-            return Some(format!("{}: {}\n{said}", case.display(), output.status));
+            return Some(format!(
+                "{}: {}\n{diagnostics}",
+                case.display(),
+                output.status
+            ));
         }
         if refused && std::env::var_os("UPDATE").is_some() {
-            fs::write(&expected, &said).expect("it can be written");
+            fs::write(&expected, &diagnostics).expect("it can be written");
         }
         let message = fs::read_to_string(&expected).unwrap_or_default();
-        (refused && message != said)
-            .then(|| format!("{} says\n{said}\nand not\n{message}", case.display()))
+        (refused && message != diagnostics)
+            .then(|| format!("{} says\n{diagnostics}\nand not\n{message}", case.display()))
     }
 }
 

@@ -11,7 +11,7 @@ const NEVER_ADDED: &str = "inside `cluster.add(…)`";
 
 /// A line with a slip, a part of its message, and the fix. `WORKER` stands for a service.
 #[rustfmt::skip]
-const SLIPS: &[(&str, &str, Edit)] = &[
+const MISTAKES: &[(&str, &str, Edit)] = &[
     ("cluster.add(WORKER.memory(512));", r#""512MiB""#, ("512", r#""512MiB""#)),
     ("cluster.add(WORKER.memory(2 * 256));", "`Size::mib(n)`", ("2 * 256", "Size::mib(@)")),
     ("cluster = cluster.journal(1.5);", r#""2GiB""#, ("1.5", r#""2GiB""#)),
@@ -46,7 +46,7 @@ const SLIPS: &[(&str, &str, Edit)] = &[
 ];
 
 /// Lines that only resemble a slip.
-const SOUND: &[&str] = &[
+const VALID_LINES: &[&str] = &[
     r#"let base = || WORKER.memory("1GiB"); cluster.add(base().memory("2GiB"));"#,
     "let worker = WORKER; if hosts.len() == 1 { cluster.add(worker); }",
     "let worker = WORKER; let all = vec![worker; 2]; for one in all { cluster.add(one); }",
@@ -66,12 +66,12 @@ fn the_first_error_of_a_slip_has_its_line_and_its_fix() {
     let place = TEMPLATE.lines().position(|line| line.contains(PLACE));
     let line = place.expect("the template has this comment") + 1;
     let mut wrong = String::new();
-    for (slip, advice, _) in SLIPS {
-        let first = messages(slip).into_iter().next().unwrap_or_default();
+    for (mistake, advice, _) in MISTAKES {
+        let first = messages(mistake).into_iter().next().unwrap_or_default();
         let text = first["rendered"].as_str().unwrap_or_default();
         let is_placed = text.contains(&format!("shop.rs:{line}:"));
         if first["level"] != "error" || !is_placed || !text.contains(advice) {
-            wrong += &format!("{slip} should get {advice}\n{text}\n");
+            wrong += &format!("{mistake} should get {advice}\n{text}\n");
         }
     }
     assert!(wrong.is_empty(), "{wrong}");
@@ -79,8 +79,10 @@ fn the_first_error_of_a_slip_has_its_line_and_its_fix() {
 
 #[test]
 fn fixed_slips_and_sound_lines_get_no_message() {
-    let fixed = SLIPS.iter().map(|(slip, _, fix)| edited(slip, &[*fix]));
-    let lines = fixed.chain(SOUND.iter().map(ToString::to_string));
+    let fixed = MISTAKES
+        .iter()
+        .map(|(mistake, _, fix)| edited(mistake, &[*fix]));
+    let lines = fixed.chain(VALID_LINES.iter().map(ToString::to_string));
     let code: String = lines.map(|line| format!("{{\n{line}\n}}\n")).collect();
     assert_eq!(rendered(&code), "");
 }

@@ -139,13 +139,13 @@ fn a_program_is_told_the_address_and_the_password_of_another() {
     let compiled =
         compile(&cluster).unwrap_or_else(|report| panic!("{}", titles(&report).join("\n")));
     let compose = yaml(file(&compiled, "store/hosts/node-5/docker-compose.yml"));
-    let told = |name: &str| {
+    let queue_variable = |name: &str| {
         compose["services"][name]["environment"]["QUEUE"]
             .as_str()
             .unwrap()
     };
-    assert!(told("worker-1").ends_with("@10.0.1.13:4222"));
-    assert!(told("keeper-1").starts_with("${OBJECTS_ROOT_PASSWORD"));
+    assert!(queue_variable("worker-1").ends_with("@10.0.1.13:4222"));
+    assert!(queue_variable("keeper-1").starts_with("${OBJECTS_ROOT_PASSWORD"));
 }
 
 #[test]
@@ -329,7 +329,7 @@ fn what_it_claims_to_survive_is_tried() {
 }
 
 /// The store with its monitoring. The cluster makes no claims, because there is only one Prometheus and one Grafana.
-fn watched() -> Cluster {
+fn monitored_store() -> Cluster {
     let mut cluster = cluster(&HOSTS[..4]);
     cluster.survives.clear();
     let prometheus = cluster.add(Prometheus::new("prometheus").on([HOSTS[4]]));
@@ -340,7 +340,8 @@ fn watched() -> Cluster {
 
 #[test]
 fn it_is_watched_as_built_in_ones_are() {
-    let compiled = compile(&watched()).unwrap_or_else(|report| panic!("{:?}", titles(&report)));
+    let compiled =
+        compile(&monitored_store()).unwrap_or_else(|report| panic!("{:?}", titles(&report)));
     let written = |what: &str| {
         let mut files = compiled.tree.iter();
         files.any(|(path, file)| path.as_str().contains("/hosts/") && file.text.contains(what))
@@ -371,7 +372,8 @@ fn the_book_has_its_failures_with_their_commands() {
 
 #[test]
 fn an_alert_without_a_procedure_gets_a_section_with_its_action() {
-    let compiled = compile(&watched()).unwrap_or_else(|report| panic!("{:?}", titles(&report)));
+    let compiled =
+        compile(&monitored_store()).unwrap_or_else(|report| panic!("{:?}", titles(&report)));
     let page = file(&compiled, "store/book/hosts/components/objects.md");
     let (_, section) = page
         .split_once("## <a id=\"objectstorepiecesmissing\"></a>")
@@ -433,10 +435,16 @@ fn it_serves_tls_and_its_clients_follow() {
     let compiled =
         compile(&cluster).unwrap_or_else(|report| panic!("{}", titles(&report).join("\n")));
     let compose = yaml(file(&compiled, "store/hosts/node-5/docker-compose.yml"));
-    let told = |name: &str| compose["services"][name]["environment"]["QUEUE"].clone();
-    assert_eq!(told("worker-1"), "10.0.1.14:11212,10.0.1.15:11212");
-    assert_eq!(told("keeper-1"), Tls::AUTHORITY);
-    assert_eq!(told("legacy-1"), "10.0.1.14:11211,10.0.1.15:11211");
+    let queue_variable = |name: &str| compose["services"][name]["environment"]["QUEUE"].clone();
+    assert_eq!(
+        queue_variable("worker-1"),
+        "10.0.1.14:11212,10.0.1.15:11212"
+    );
+    assert_eq!(queue_variable("keeper-1"), Tls::AUTHORITY);
+    assert_eq!(
+        queue_variable("legacy-1"),
+        "10.0.1.14:11211,10.0.1.15:11211"
+    );
     let has_files = |name: &str| format!("{:?}", compose["services"][name]).contains(Tls::FOLDER);
     assert_eq!(
         ["cache-2", "worker-1", "legacy-1"].map(has_files),

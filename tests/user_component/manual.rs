@@ -6,7 +6,7 @@ use lurus::authoring::*;
 use std::fs;
 
 /// The types that a component writes. All others are reached from them.
-const WRITTEN: [&str; 7] = [
+const ROOT_TYPES: [&str; 7] = [
     "ClientAccess",
     "Declaration",
     "Files",
@@ -17,7 +17,7 @@ const WRITTEN: [&str; 7] = [
 ];
 
 const MANUAL: &str = "../docs/own-component.md";
-const SHOWN: [&str; 6] = [
+const EXAMPLE_FILES: [&str; 6] = [
     "user_component/memcached.rs",
     "user_component/object_store.rs",
     "user_component/object_store.conf.hbs",
@@ -32,7 +32,7 @@ fn read(path: &str) -> String {
 
 #[test]
 fn what_it_shows_is_part_of_a_component_that_compiles() {
-    let sources = SHOWN.map(read);
+    let sources = EXAMPLE_FILES.map(read);
     let manual = read(MANUAL);
     let blocks: Vec<&str> = manual
         .split("```rust\n")
@@ -100,11 +100,11 @@ fn fields() -> BTreeMap<String, BTreeSet<String>> {
 fn all_that_a_component_writes_comes_with_one_import() {
     let source = read("../lurus-spec/src/authoring.rs");
     let words = source.split(|c: char| !c.is_alphanumeric() && c != '_');
-    let brought: BTreeSet<&str> = words.collect();
+    let mentioned_names: BTreeSet<&str> = words.collect();
     let mut fields = fields();
     // Only built-in products set these.
     fields.retain(|name, _| !["Internal", "MemberList"].contains(&name.as_str()));
-    let mut todo: Vec<&str> = WRITTEN.to_vec();
+    let mut todo: Vec<&str> = ROOT_TYPES.to_vec();
     let mut reached: BTreeSet<&str> = BTreeSet::new();
     while let Some(name) = todo.pop() {
         if let (true, Some(types)) = (reached.insert(name), fields.get(name)) {
@@ -129,7 +129,7 @@ fn all_that_a_component_writes_comes_with_one_import() {
     let missing: Vec<&str> = reached
         .into_iter()
         .filter(|name| fields.contains_key(*name))
-        .filter(|name| !brought.contains(name) && !made.contains(name))
+        .filter(|name| !mentioned_names.contains(name) && !made.contains(name))
         .collect();
     assert!(missing.is_empty(), "`authoring` lacks {missing:?}");
 }

@@ -56,14 +56,14 @@ const TEMPLATE: &str = include_str!("object_store.conf.hbs");
 
 /// Rules of teams begin at L9001, where built-in ones never are.
 pub(crate) const RULES: &[Rule] = &[Rule {
-    code: FEWEST.as_str(),
+    code: MIN_SERVERS_CODE.as_str(),
     ensures: "Ensure an object store has at least four servers.",
     explain: "Half of the servers hold the pieces that repair the others, so with fewer than four a single loss takes the last copy.",
     source: "the store's manual",
-    check: Check::Described(enough_servers),
+    check: Check::Described(check_server_count),
 }];
 
-const FEWEST: Code = Code::new("L9001");
+const MIN_SERVERS_CODE: Code = Code::new("L9001");
 const CLIENT: &str = "client";
 const MEMORY: Size = Size::mib(512);
 
@@ -74,7 +74,7 @@ store_size_bytes\tgauge\t
 store_used_bytes\tgauge\t
 ";
 
-fn enough_servers(view: &View<'_>, report: &mut Report) {
+fn check_server_count(view: &View<'_>, report: &mut Report) {
     for (store, declaration) in view.all::<ObjectStore>() {
         let name = &store.meta.name.value;
         for group in &declaration.groups {
@@ -82,7 +82,7 @@ fn enough_servers(view: &View<'_>, report: &mut Report) {
                 let origin = store.meta.blame(store.meta.on.as_ref());
                 report.push(
                     Diagnostic::error(
-                        FEWEST,
+                        MIN_SERVERS_CODE,
                         format!("{name} has {} servers", group.members.len()),
                     )
                     .primary(origin, "an object store has four or more")

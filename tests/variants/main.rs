@@ -77,10 +77,10 @@ fn other_stores() -> Cluster {
 /// The scripts that a change of encryption passes to `sh -c`. No generated file has them.
 fn inline_scripts(plan: &Plan) -> Vec<(String, &str)> {
     let mut scripts = Vec::new();
-    for (store, encrypted) in &plan.encrypted {
+    for (store, encrypted) in &plan.encryption_states {
         let orders = [
-            &encrypted.rising,
-            &encrypted.falling,
+            &encrypted.before_raising,
+            &encrypted.before_lowering,
             &encrypted.plaintext_clients,
         ];
         for (number, order) in (1..).zip(orders.into_iter().flatten()) {

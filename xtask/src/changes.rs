@@ -30,16 +30,16 @@ use lurus_spec::targets::TARGETS;
 use lurus_spec::targets::compose::is_compose_file;
 
 use self::effect::{Line, ProjectFiles, Severity, effects};
-pub(crate) use self::impact::{Disturbance, Stale, fits, forced_restarts, order};
-use self::moved::moved;
+pub(crate) use self::impact::{Disruption, StaleMembers, fits_screen, forced_restarts, order};
+use self::moved::move_costs;
 pub(crate) use self::objects::Objects;
-use self::orphaned_data::lost;
+use self::orphaned_data::orphaned_data_steps;
 use self::report::Report;
-use self::resized::{PreviousSettings, earlier};
+use self::resized::{PreviousSettings, previous_settings};
 use crate::repo::description::Description;
 use crate::repo::sync::{Comparison, FileDiff};
 use crate::system::remote::map_limited;
-use crate::system::terminal::count;
+use crate::system::terminal::pluralize;
 
 /// The cost of a change, as the end of a sentence.
 pub(crate) fn cost(cost: OptionCost) -> &'static str {
@@ -69,12 +69,12 @@ pub(crate) fn compose_files(
         .collect();
     let folders: BTreeSet<&str> = paths.iter().map(|path| folder(path.as_str())).collect();
     let diffs = comparison.diffs.iter();
-    let places = diffs.map(|diff| place(diff.path.as_str(), &folders));
+    let places = diffs.map(|diff| project_folder(diff.path.as_str(), &folders));
     let places: BTreeSet<String> = places.collect();
-    let mut moved = moved(description, comparison);
+    let mut moved = move_costs(description, comparison);
     let read = |path: &TreePath| -> Compose {
         let new = tree.get(path).map(|file| file.text.as_str());
-        let old = comparison.before(path.as_str());
+        let old = comparison.old_text(path.as_str());
         let project =
             |text: Option<&str>| text.map_or(Ok(ProjectFiles::default()), ProjectFiles::read);
         let after = project(new)?;
@@ -84,16 +84,16 @@ pub(crate) fn compose_files(
         };
         Ok((before, after))
     };
-    let here = paths.into_iter();
-    let here = here.filter(|path| places.contains(folder(path.as_str())));
-    let here: Vec<&TreePath> = here.collect();
+    let project_paths = paths.into_iter();
+    let project_paths = project_paths.filter(|path| places.contains(folder(path.as_str())));
+    let project_paths: Vec<&TreePath> = project_paths.collect();
     // Reading the files takes as long as compiling a cluster.
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let read = map_limited(cores, &here, |path| ((*path).clone(), read(path)));
+    let read = map_limited(cores, &project_paths, |path| ((*path).clone(), read(path)));
     let mut read: BTreeMap<TreePath, Compose> = read.into_iter().collect();
     for (path, read) in &mut read {
         if let (Ok((_, after)), Some(moved)) = (read, moved.remove(folder(path.as_str()))) {
-            after.moved = moved;
+            after.address_costs = moved;
         }
     }
     read
@@ -106,14 +106,14 @@ pub(crate) fn manual_steps(
     comparison: &Comparison,
     folder: &str,
 ) -> BTreeSet<String> {
-    let earlier = earlier(description, comparison);
+    let earlier = previous_settings(description, comparison);
     let diffs = comparison.diffs.iter().filter(|diff| {
         let path = diff.path.as_str();
         path.starts_with(folder) && !path.contains("/system/")
     });
     let places = by_place(compose, diffs).into_iter();
     let lines = places.flat_map(|(place, diffs)| {
-        let lines = lines_at(&place, compose, &diffs, &earlier);
+        let lines = steps_at(&place, compose, &diffs, &earlier);
         lines.unwrap_or_default()
     });
     let lines = lines.filter(|line| line.is_manual);
@@ -149,14 +149,14 @@ fn by_place<'d>(
     let folders: BTreeSet<&str> = compose.keys().map(|path| folder(path.as_str())).collect();
     let mut places: BTreeMap<String, Vec<&FileDiff>> = BTreeMap::new();
     for diff in diffs {
-        let place = place(diff.path.as_str(), &folders);
+        let place = project_folder(diff.path.as_str(), &folders);
         places.entry(place).or_default().push(diff);
     }
     places
 }
 
 /// The steps that a place needs, the most dangerous first; or the reason why its compose files cannot be compared.
-fn lines_at<'c>(
+fn steps_at<'c>(
     place: &str,
     compose: &'c BTreeMap<TreePath, Compose>,
     diffs: &[&FileDiff],
@@ -166,13 +166,13 @@ fn lines_at<'c>(
     if place.split('/').nth(1) == Some("book") {
         return Ok(vec![Line::new(
             Severity::Nothing,
-            count(diffs.len(), "page"),
+            pluralize(diffs.len(), "page"),
         )]);
     }
     let here = compose_at(place, compose).map(Result::as_ref);
     let here: Vec<_> = here.collect::<Result<_, _>>()?;
-    let old = ProjectFiles::of(here.iter().map(|(old, _)| old));
-    let mut new = ProjectFiles::of(here.iter().map(|(_, new)| new));
+    let old = ProjectFiles::combine(here.iter().map(|(old, _)| old));
+    let mut new = ProjectFiles::combine(here.iter().map(|(_, new)| new));
     let (mut files, mut of_objects) = (Vec::new(), Vec::new());
     for diff in diffs {
         let path = diff.path.as_str();
@@ -196,7 +196,7 @@ fn lines_at<'c>(
     lines.extend(
         target
             .into_iter()
-            .flat_map(|target| lost(*target, diffs, before)),
+            .flat_map(|target| orphaned_data_steps(*target, diffs, before)),
     );
     lines.extend(of_objects);
     lines.sort_by_key(|line| line.severity);
@@ -222,7 +222,7 @@ fn compose_at<'c>(
 }
 
 /// The folder from which a file's services are started: the nearest one that has compose files, or the folder of the target.
-fn place(path: &str, folders: &BTreeSet<&str>) -> String {
+fn project_folder(path: &str, folders: &BTreeSet<&str>) -> String {
     let mut above = folder(path);
     while !above.is_empty() {
         if folders.contains(above) {
@@ -252,7 +252,7 @@ mod tests {
             "a/README.md",
             "a/book/hosts/components/pg.md",
         ]
-        .map(|path| place(path, &folders));
+        .map(|path| project_folder(path, &folders));
         assert_eq!(places, ["a/local", "a/hosts/n1", "a/k3s", "a", "a/book"]);
     }
 }

@@ -28,7 +28,7 @@ pub(crate) fn minimal_with_tls() -> &'static Compiled {
 }
 
 /// A cluster with an etcd, and all its stores but Consul in this state, as in a pass of a rollout.
-pub(crate) fn in_state(cluster: Cluster, state: Encryption) -> Cluster {
+pub(crate) fn with_encryption_state(cluster: Cluster, state: Encryption) -> Cluster {
     let mut cluster = cluster.encryption(state);
     let etcd = lurus_spec::model::Described::reference(&Etcd::new("etcd"));
     cluster.encryption_of(&etcd, state);
@@ -57,7 +57,7 @@ pub(crate) fn cluster(name: &str) -> Cluster {
 }
 
 /// A cluster for every target, whose database `shop` is moving in. The services `shop` and `blog` migrate the databases of their names.
-pub(crate) fn moving_in() -> Compiled {
+pub(crate) fn move_in_cluster() -> Compiled {
     let mut cluster = Cluster::new("moving", inventory())
         .network(networks::DATA)
         .trusts(networks::DATA)

@@ -32,7 +32,7 @@ use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use lurus_spec::component::Cluster;
 
 use crate::commands::{diff, e2e, explain, r#gen, graph, local, options, pins, status, verify};
-pub use crate::program::reexec::start_over;
+pub use crate::program::reexec::rebuild_and_reexec;
 pub use crate::program::tool;
 use crate::program::tool::Tool;
 use crate::program::{completions, guesses, help};
@@ -129,18 +129,18 @@ pub fn run_from(spec: Spec, arguments: impl Iterator<Item = OsString>) -> ExitCo
 }
 
 fn parse(spec: Spec, arguments: impl Iterator<Item = OsString>) -> CommandLine {
-    let mut command = help::grouped(CommandLine::command());
+    let mut command = help::with_grouped_commands(CommandLine::command());
     // `--help` works without a repository. Every command reports that failure later.
     if let Ok(workspace) = Workspace::new(spec, None)
         && let Some(target) = workspace.default_target
     {
-        command = target.make_default(command);
+        command = target.set_as_default(command);
     }
     let words = Vec::from_iter(arguments);
     command
         .try_get_matches_from(&words)
         .and_then(|matches| CommandLine::from_arg_matches(&matches))
-        .unwrap_or_else(|error| guesses::corrected(error, &words, spec.clusters).exit())
+        .unwrap_or_else(|error| guesses::suggest_correction(error, &words, spec.clusters).exit())
 }
 
 fn dispatch(
@@ -151,18 +151,18 @@ fn dispatch(
     let CommandLine { generated, command } = parse(spec, arguments);
     let workspace = Workspace::new(spec, generated);
     if let Ok(workspace) = &workspace {
-        alias::make_quiet(&workspace.root);
+        alias::write_quiet_alias(&workspace.root);
     }
-    let ending = workspace.and_then(|workspace| {
-        let ending = perform(&workspace, tools, command);
+    let outcome = workspace.and_then(|workspace| {
+        let outcome = execute_command(&workspace, tools, command);
         // Several commands create or fetch secrets, also before they fail.
         changes::danger::remove_outdated_marks(&workspace);
-        ending
+        outcome
     });
-    exit_code(ending)
+    exit_code(outcome)
 }
 
-fn perform(
+fn execute_command(
     workspace: &Workspace,
     tools: &'static [Tool],
     command: Command,
@@ -185,7 +185,7 @@ fn perform(
         Command::History(arguments) => commands::history::run(workspace, &arguments),
         Command::Logs(arguments) => commands::logs::run(workspace, &arguments),
         Command::Exec(arguments) => commands::exec::run(workspace, &arguments),
-        Command::Psql(arguments) => commands::exec::client(workspace, "psql", &arguments),
+        Command::Psql(arguments) => commands::exec::open_console(workspace, "psql", &arguments),
         Command::Queries(arguments) => commands::exec::queries(workspace, &arguments),
         Command::Tunnel(arguments) => commands::tunnel::run(workspace, &arguments),
         Command::Restart(arguments) => commands::restart::run(workspace, &arguments),

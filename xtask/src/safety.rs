@@ -33,8 +33,8 @@ mod waivers;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) use self::gates::{all_healthy, healthy};
-pub(crate) use self::rules::may_deploy;
+pub(crate) use self::gates::{cluster_health_gate, health_gate};
+pub(crate) use self::rules::deploy_refusals;
 pub(crate) use self::state::{Holds, State};
 use self::survival::Requirement;
 pub(crate) use self::user_impact::user_impact;
@@ -58,11 +58,11 @@ pub(crate) struct Group {
     /// The members that stand in for each other, if not all do.
     pub(crate) shards: Vec<BTreeSet<String>>,
     /// The members that are meant to lead, and take the lead back.
-    pub(crate) preferred: BTreeSet<String>,
+    pub(crate) preferred_primaries: BTreeSet<String>,
     pub(crate) running: BTreeSet<Instance>,
     pub(crate) ready: BTreeSet<Instance>,
     /// Those that run, and have not said whether they serve.
-    pub(crate) unanswered: BTreeSet<Instance>,
+    pub(crate) readiness_unknown: BTreeSet<Instance>,
     /// Those that may lead. It has none of a shard whose primary was not asked.
     pub(crate) primaries: BTreeSet<Instance>,
     pub(crate) with_data: BTreeSet<Instance>,
@@ -111,11 +111,11 @@ fn replay_effects(
         for effect in &effects {
             let broken = requirements
                 .iter()
-                .filter_map(|one| one.broken_by(cluster, &stopped_primaries, effect));
+                .filter_map(|one| one.outage_caused_by(cluster, &stopped_primaries, effect));
             let mut harms = Vec::from_iter(broken);
             if let Some(group) = cluster.get_mut(&effect.group) {
-                if effect.kind == EffectKind::Stop && group.primaries.contains(&effect.to) {
-                    stopped_primaries.insert(effect.to.member.as_str());
+                if effect.kind == EffectKind::Stop && group.primaries.contains(&effect.instance) {
+                    stopped_primaries.insert(effect.instance.member.as_str());
                 }
                 harms.extend(group.apply(effect));
             }
@@ -148,14 +148,21 @@ impl Group {
         self.voters.intersection(&self.running).count() * 2 > self.voters.len()
     }
 
-    fn apply(&mut self, Effect { group, to, kind }: &Effect) -> Option<(Harm, String)> {
+    fn apply(
+        &mut self,
+        Effect {
+            group,
+            instance,
+            kind,
+        }: &Effect,
+    ) -> Option<(Harm, String)> {
         let may_have_served = matches!(
             kind,
             EffectKind::Drain | EffectKind::Stop | EffectKind::Start
-        ) && self.unanswered.remove(to);
+        ) && self.readiness_unknown.remove(instance);
         let (had_quorum, was_serving) =
             (self.has_quorum(), may_have_served || !self.ready.is_empty());
-        let harm = self.change(to, kind);
+        let harm = self.change(instance, kind);
         let outage = |is_avoidable| {
             if is_avoidable {
                 Harm::Outage
@@ -168,17 +175,17 @@ impl Group {
         } else if had_quorum && !self.has_quorum() {
             Some((
                 outage(self.voters.len() > 2),
-                format!("outage: {group} has no quorum without {to}"),
+                format!("outage: {group} has no quorum without {instance}"),
             ))
         } else if was_serving && self.ready.is_empty() {
             let is_avoidable = self.is_application
                 && self.described.len() > 1
-                && self.running.iter().any(|other| other != to);
-            let text = match may_have_served || !self.unanswered.is_empty() {
+                && self.running.iter().any(|other| other != instance);
+            let text = match may_have_served || !self.readiness_unknown.is_empty() {
                 true => format!(
-                    "outage: {to} may be the only member of {group} that serves, and not all checks answer"
+                    "outage: {instance} may be the only member of {group} that serves, and not all checks answer"
                 ),
-                false => format!("outage: {to} is the only member of {group} that serves"),
+                false => format!("outage: {instance} is the only member of {group} that serves"),
             };
             Some((outage(is_avoidable), text))
         } else {
@@ -187,7 +194,7 @@ impl Group {
     }
 
     fn change(&mut self, to: &Instance, does: &EffectKind) -> Option<(Harm, String)> {
-        let is_namesake = |other: &&Instance| other.member == to.member && other.host != to.host;
+        let has_same_name = |other: &&Instance| other.member == to.member && other.host != to.host;
         let peers = self.peers(to);
         let has_peer = !peers.is_empty();
         match does {
@@ -211,14 +218,14 @@ impl Group {
             EffectKind::Start => {
                 self.running.insert(to.clone());
                 self.ready.insert(to.clone());
-                let is_led = peers.iter().any(|peer| self.primaries.contains(peer));
-                if is_led && self.preferred.contains(&to.member) {
+                let has_primary = peers.iter().any(|peer| self.primaries.contains(peer));
+                if has_primary && self.preferred_primaries.contains(&to.member) {
                     self.primaries.insert(to.clone());
                 }
                 let namesake = self
                     .running
                     .iter()
-                    .find(is_namesake)
+                    .find(has_same_name)
                     .filter(|_| self.has_volumes)?;
                 return Some((Harm::DataLoss, format!("{to} starts while {namesake} runs")));
             }
@@ -244,7 +251,7 @@ impl Group {
             EffectKind::Abandon => {
                 let had_data = self.with_data.remove(to);
                 let has_copy = self.with_data.iter().any(|other| {
-                    is_namesake(&other) || self.is_replicated && peers.contains(other)
+                    has_same_name(&other) || self.is_replicated && peers.contains(other)
                 });
                 let is_needed = self.is_replicated || self.described.contains(&to.member);
                 if had_data && is_needed && !has_copy {

@@ -40,13 +40,13 @@ mod value;
 
 use lurus_spec::Compiled;
 
-pub(crate) use self::declared::{compiled, data_secrets};
+pub(crate) use self::declared::{compile_cluster, data_secrets};
 use self::fingerprint::Fingerprint;
-pub(crate) use self::guard::unfinished;
+pub(crate) use self::guard::unfinished_changes;
 pub(crate) use self::hosts::Unreachable;
 pub(crate) use self::reconcile::{EditPolicy, ensure_copied, ensure_deployed, reconcile, update};
 pub(crate) use self::scope::Scope;
-pub(crate) use self::scratch::Scratch;
+pub(crate) use self::scratch::ScratchCopy;
 pub(crate) use self::set::set;
 pub(crate) use self::store::MissingPolicy;
 use crate::observe::drift::abbreviate;
@@ -64,12 +64,12 @@ pub(crate) fn create(
     allow_danger: bool,
     unreachable: Unreachable,
 ) -> Result<Verdict, Failure> {
-    let description = compiled(workspace, cluster)?;
+    let description = compile_cluster(workspace, cluster)?;
     let edited = match allow_danger {
         true => EditPolicy::Copied,
         false => EditPolicy::Refused,
     };
-    let mut verdict = Verdict::Fine;
+    let mut verdict = Verdict::Success;
     for compiled in &description.compiled {
         let scopes = match on.map(On::name) {
             None => Scope::all(compiled),
@@ -88,13 +88,18 @@ pub(crate) fn create(
             if guard::is_ci() && sealed::is_sealed(workspace, compiled) {
                 ensure_complete(workspace, compiled)?;
             }
-            guard::ensure_never_deployed(workspace, compiled, unreachable, &hosts::ask(compiled))?;
+            guard::ensure_never_deployed(
+                workspace,
+                compiled,
+                unreachable,
+                &hosts::query_runner(compiled),
+            )?;
             if !allow_danger {
                 ensure_same_secrets(workspace, compiled, on)?;
             }
         }
         for &scope in &scopes {
-            let stored_secrets = update(workspace, compiled, scope, MissingPolicy::Named, edited)?;
+            let stored_secrets = update(workspace, compiled, scope, MissingPolicy::Report, edited)?;
             let mut text = format!(
                 "{SUCCESS}{}:{SUCCESS:#} {} created, {} already there\n",
                 workspace.display_path(&stored_secrets.store),
@@ -110,7 +115,7 @@ pub(crate) fn create(
             print(&text)?;
             if scope == Scope::Deployed {
                 print(&stored_secrets.storage_advice(compiled))?;
-                share(workspace, compiled)?;
+                seal_changes(workspace, compiled)?;
                 with_fingerprint(workspace, compiled, |fingerprint| {
                     if allow_danger {
                         fingerprint.adopt(on);
@@ -131,7 +136,7 @@ pub(crate) fn create(
                 }
                 None => {}
             }
-            for (what, command) in tls::unfinished(workspace, compiled, scope)? {
+            for (what, command) in tls::unfinished_rotations(workspace, compiled, scope)? {
                 eprint(&format!(
                     "{ERROR}error:{ERROR:#} the rotation of {what} is unfinished: run `{command}` to resume\n"
                 ));
@@ -148,16 +153,21 @@ pub(crate) fn fetch(
     cluster: &str,
     unreachable: Unreachable,
 ) -> Result<Verdict, Failure> {
-    for compiled in &compiled(workspace, cluster)?.compiled {
+    for compiled in &compile_cluster(workspace, cluster)?.compiled {
         sealed::open(workspace, compiled)?;
-        fetch::fetch(workspace, compiled, unreachable, &hosts::ask(compiled))?;
-        share(workspace, compiled)?;
+        fetch::fetch(
+            workspace,
+            compiled,
+            unreachable,
+            &hosts::query_runner(compiled),
+        )?;
+        seal_changes(workspace, compiled)?;
         with_fingerprint(workspace, compiled, |fingerprint| {
             fingerprint.adopt(Some(On::Hosts));
             fingerprint.record()
         })?;
     }
-    Ok(Verdict::Fine)
+    Ok(Verdict::Success)
 }
 
 /// Works on the fingerprint of a cluster's secrets. Sealed ones have none, because all clones have the same.
@@ -181,19 +191,22 @@ pub(crate) fn ensure_same_secrets(
 ) -> Result<(), Failure> {
     with_fingerprint(workspace, compiled, |fingerprint| {
         fingerprint.ensure_matches(on)?;
-        fingerprint.ensure_first()
+        fingerprint.ensure_first_deployment()
     })
 }
 
 /// Brings the fingerprint up to the secrets of this clone, and asks for a commit.
-pub(crate) fn record(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
+pub(crate) fn record_fingerprint(
+    workspace: &Workspace,
+    compiled: &Compiled,
+) -> Result<(), Failure> {
     with_fingerprint(workspace, compiled, |fingerprint| fingerprint.record())
 }
 
 /// Seals what a command has changed, and asks for a commit.
-pub(crate) fn share(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
+pub(crate) fn seal_changes(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
     sealed::save(workspace, compiled, &Lock::exclusive(&workspace.generated)?)?;
-    sealed::remind(workspace, compiled)
+    sealed::remind_to_commit(workspace, compiled)
 }
 
 /// Fails with whom to ask if anything would have to be generated.

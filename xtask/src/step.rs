@@ -11,20 +11,20 @@ use std::mem::take;
 use std::time::Duration;
 
 use lurus_spec::literal::Name;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 pub(crate) use self::action::Action;
-pub(crate) use self::purpose::Purpose;
-pub(crate) use self::restart::{Reason, Restart};
-pub(crate) use self::subject::{Effect, EffectKind, Instance, Outgoing, Subject};
-pub(crate) use self::watch::{Watch, leader_check};
+pub(crate) use self::purpose::DowntimePurpose;
+pub(crate) use self::restart::{Restart, RestartReason};
+pub(crate) use self::subject::{Effect, EffectKind, Instance, OutgoingMember, Subject};
+pub(crate) use self::watch::{LeaderWatch, leader_check};
 
 /// Steps that are done at the same time.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Stage {
     pub(crate) steps: Vec<Step>,
     /// Who leads the component whose members are replaced.
-    pub(crate) watch: Option<Watch>,
+    pub(crate) leader_watch: Option<LeaderWatch>,
     /// What the operator has to know before agreeing to it.
     pub(crate) notes: Vec<String>,
     /// The members that have restarted once it has succeeded, for a command that notes its progress.
@@ -32,9 +32,9 @@ pub(crate) struct Stage {
     /// What is done if one of its steps fails, before the command stops.
     pub(crate) undo: Vec<Step>,
     /// What its steps share, such as one drain for all. No check may come between these and the stage, so they are
-    /// [unfolded](Self::unfolded) only after the checks are in place.
-    pub(crate) before: Vec<Stage>,
-    pub(crate) after: Vec<Stage>,
+    /// [unfolded](Self::expand) only after the checks are in place.
+    pub(crate) shared_setup: Vec<Stage>,
+    pub(crate) shared_teardown: Vec<Stage>,
 }
 
 impl Stage {
@@ -55,15 +55,18 @@ impl Stage {
     }
 
     /// Adds the steps of a stage that restarts no running member.
-    pub(crate) fn join(&mut self, other: Self) {
+    pub(crate) fn merge(&mut self, other: Self) {
         self.steps.extend(other.steps);
         self.notes.extend(other.notes);
         self.restarts.extend(other.restarts);
     }
 
     /// The stages that run for it. Its members have restarted only when the last has succeeded.
-    pub(crate) fn unfolded(mut self) -> Vec<Self> {
-        let (mut all, mut after) = (take(&mut self.before), take(&mut self.after));
+    pub(crate) fn expand(mut self) -> Vec<Self> {
+        let (mut all, mut after) = (
+            take(&mut self.shared_setup),
+            take(&mut self.shared_teardown),
+        );
         if let Some(last) = after.last_mut() {
             last.restarts = take(&mut self.restarts);
         }
@@ -147,16 +150,16 @@ impl Step {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.lines.is_empty() && !self.is_blank_check()
+        self.lines.is_empty() && !self.is_placeholder_check()
     }
 
     /// Whether it is a check that has no lines yet. Only the [checker](crate::safety) adds those.
-    pub(crate) fn is_blank_check(&self) -> bool {
+    pub(crate) fn is_placeholder_check(&self) -> bool {
         self.lines.is_empty() && matches!(self.action, Action::Healthy(_) | Action::AllHealthy)
     }
 
     /// Extends the deadline by a time that the description or the operator has set.
-    pub(crate) fn allowing(mut self, seconds: u64) -> Self {
+    pub(crate) fn with_extra_time(mut self, seconds: u64) -> Self {
         self.deadline = self.deadline.saturating_add(Duration::from_secs(seconds));
         self
     }
@@ -183,7 +186,7 @@ impl Step {
     /// What a shell runs for one of its lines.
     pub(crate) fn command(&self, line: &str) -> String {
         match self.action.kind().is_retried() {
-            true => quoted(&["retried", line]),
+            true => shell_line(&["retried", line]),
             false => line.to_owned(),
         }
     }

@@ -10,12 +10,12 @@ use syn::meta::ParseNestedMeta;
 use syn::spanned::Spanned;
 use syn::{Attribute, DeriveInput, Expr, ExprLit, Ident, Lit, LitStr, Path, Token};
 
-use crate::component::errors::{Errors, choose};
+use crate::component::errors::{Errors, parse_choice};
 use crate::component::{Arity, OptionDefault, SetterArgument};
 
 /// The content of `#[option(…)]`, before it is compared with the field's type.
 #[derive(Default)]
-pub(super) struct Keys {
+pub(super) struct OptionAttribute {
     default: Option<LitStr>,
     default_value: Option<LitStr>,
     /// The inner value is absent when the text is no cost, which is a mistake already noted.
@@ -32,39 +32,39 @@ pub(super) struct Keys {
     pub(super) values: Option<Vec<Path>>,
     pub(super) platform_compatible: Option<Path>,
     /// What to write in place of a second call.
-    pub(super) once: Option<LitStr>,
+    pub(super) duplicate_help: Option<LitStr>,
 }
 
-impl Keys {
-    pub(super) fn read(attributes: &[Attribute], errors: &mut Errors) -> Self {
+impl OptionAttribute {
+    pub(super) fn parse(attributes: &[Attribute], errors: &mut Errors) -> Self {
         let mut keys = Self::default();
-        for attribute in named(attributes, "option") {
+        for attribute in attributes_named(attributes, "option") {
             let read = attribute.parse_nested_meta(|meta| {
                 let path = meta.path.clone();
-                match key(&meta).as_str() {
+                match key_name(&meta).as_str() {
                     "default" => set_text(errors, &meta, &mut keys.default)?,
                     "default_value" => set_text(errors, &meta, &mut keys.default_value)?,
-                    "once" => set_text(errors, &meta, &mut keys.once)?,
+                    "once" => set_text(errors, &meta, &mut keys.duplicate_help)?,
                     "call" => set_text(errors, &meta, &mut keys.call)?,
                     "required" => set_once(errors, &meta, &mut keys.required, path),
                     "plain" => set_once(errors, &meta, &mut keys.plain, path),
                     "manual" => set_once(errors, &meta, &mut keys.manual, path),
                     "entrusted" => set_once(errors, &meta, &mut keys.platform_compatible, path),
                     "cost" => {
-                        let literal = text(&meta, errors)?;
-                        let cost = choose(&literal, &OptionCost::ALL, OptionCost::word, "a cost");
+                        let literal = parse_text_value(&meta, errors)?;
+                        let cost = parse_choice(&literal, &OptionCost::ALL, OptionCost::keyword, "a cost");
                         let cost = errors.record(cost);
                         set_once(errors, &meta, &mut keys.cost, cost);
                     }
                     "needs" => {
-                        let literal = text(&meta, errors)?;
+                        let literal = parse_text_value(&meta, errors)?;
                         let what = "a target feature";
-                        let need = choose(&literal, &TargetFeature::ALL, TargetFeature::word, what);
+                        let need = parse_choice(&literal, &TargetFeature::ALL, TargetFeature::keyword, what);
                         let need = errors.record(need);
                         set_once(errors, &meta, &mut keys.needs, need);
                     }
                     "each" => {
-                        let setter = text(&meta, errors)?;
+                        let setter = parse_text_value(&meta, errors)?;
                         let why = "`each` is the name of the setter that adds one element, as in `each = \"stream\"`";
                         match setter.parse_with(Ident::parse_any) {
                             Ok(setter) => set_once(errors, &meta, &mut keys.each, setter),
@@ -110,9 +110,9 @@ impl Keys {
         }
     }
 
-    pub(super) fn optional(&self, field: &Ident, errors: &mut Errors) -> Arity {
-        self.refuse_each(errors);
-        self.refuse_required(errors);
+    pub(super) fn optional_arity(&self, field: &Ident, errors: &mut Errors) -> Arity {
+        self.reject_each_key(errors);
+        self.reject_required_key(errors);
         let default = match (&self.default, &self.default_value) {
             (Some(words), None) => OptionDefault::Description(words.value()),
             (None, Some(value)) => OptionDefault::Value(value.value()),
@@ -133,8 +133,8 @@ impl Keys {
         Arity::Optional { default }
     }
 
-    pub(super) fn each(&self, field: &Ident, errors: &mut Errors) -> Arity {
-        self.refuse_required(errors);
+    pub(super) fn repeated_arity(&self, field: &Ident, errors: &mut Errors) -> Arity {
+        self.reject_required_key(errors);
         if let Some(value) = &self.default_value {
             let why = "a list has no `default_value`: describe the default in words with `default = \"…\"`";
             errors.add(value, why);
@@ -147,11 +147,11 @@ impl Keys {
         }
         let default = self.default.as_ref();
         let default = default.map_or_else(|| "none".to_owned(), LitStr::value);
-        Arity::Each { default }
+        Arity::Repeated { default }
     }
 
-    pub(super) fn required(&self, field: &Ident, errors: &mut Errors) -> Arity {
-        self.refuse_each(errors);
+    pub(super) fn required_arity(&self, field: &Ident, errors: &mut Errors) -> Arity {
+        self.reject_each_key(errors);
         if self.required.is_none() {
             let why = format!(
                 "`{field}` always has a value: write `required`, or make it an `Option<Setting<T>>`"
@@ -174,13 +174,13 @@ impl Keys {
         Arity::Required
     }
 
-    fn refuse_each(&self, errors: &mut Errors) {
+    fn reject_each_key(&self, errors: &mut Errors) {
         if let Some(each) = &self.each {
             errors.add(each, "`each` is for a field `Vec<Setting<T>>`");
         }
     }
 
-    fn refuse_required(&self, errors: &mut Errors) {
+    fn reject_required_key(&self, errors: &mut Errors) {
         if let Some(required) = &self.required {
             let why = "`required` is for a field `Setting<T>`, which always has a value";
             errors.add(required, why);
@@ -189,7 +189,7 @@ impl Keys {
 }
 
 /// The attributes with this name.
-pub(super) fn named<'a>(
+pub(super) fn attributes_named<'a>(
     attributes: &'a [Attribute],
     name: &'a str,
 ) -> impl Iterator<Item = &'a Attribute> {
@@ -200,9 +200,9 @@ pub(super) fn named<'a>(
 /// The kind in `#[component(kind = "…")]`.
 pub(super) fn read_kind(input: &DeriveInput, errors: &mut Errors) -> Option<String> {
     let mut kind: Option<LitStr> = None;
-    for attribute in named(&input.attrs, "component") {
+    for attribute in attributes_named(&input.attrs, "component") {
         let read = attribute.parse_nested_meta(|meta| {
-            let key = key(&meta);
+            let key = key_name(&meta);
             if key == "kind" {
                 return set_text(errors, &meta, &mut kind);
             }
@@ -242,7 +242,7 @@ fn is_kind(text: &str) -> bool {
 /// Notes a value, or that its key is said twice.
 fn set_once<T>(errors: &mut Errors, meta: &ParseNestedMeta, slot: &mut Option<T>, value: T) {
     if slot.is_some() {
-        let why = format!("`{}` is given twice: remove one", key(meta));
+        let why = format!("`{}` is given twice: remove one", key_name(meta));
         errors.add(&meta.path, why);
     } else {
         *slot = Some(value);
@@ -255,19 +255,19 @@ fn set_text(
     meta: &ParseNestedMeta,
     slot: &mut Option<LitStr>,
 ) -> syn::Result<()> {
-    let text = text(meta, errors)?;
+    let text = parse_text_value(meta, errors)?;
     set_once(errors, meta, slot, text);
     Ok(())
 }
 
 /// The key, as the author wrote it.
-fn key(meta: &ParseNestedMeta) -> String {
+fn key_name(meta: &ParseNestedMeta) -> String {
     meta.path.to_token_stream().to_string()
 }
 
 /// The text of `key = "text"`. A value without quotes is a mistake, and is read as if it had them, so that nothing
 /// else is said of it.
-fn text(meta: &ParseNestedMeta, errors: &mut Errors) -> syn::Result<LitStr> {
+fn parse_text_value(meta: &ParseNestedMeta, errors: &mut Errors) -> syn::Result<LitStr> {
     let value: Expr = meta.value()?.parse()?;
     if let Expr::Lit(ExprLit {
         lit: Lit::Str(text),
@@ -276,7 +276,7 @@ fn text(meta: &ParseNestedMeta, errors: &mut Errors) -> syn::Result<LitStr> {
     {
         return Ok(text);
     }
-    let (key, unquoted) = (key(meta), value.to_token_stream());
+    let (key, unquoted) = (key_name(meta), value.to_token_stream());
     let why = format!("`{key}` takes a string: write `{key} = \"{unquoted}\"`");
     errors.add(&value, why);
     Ok(LitStr::new(&unquoted.to_string(), value.span()))

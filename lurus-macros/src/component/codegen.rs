@@ -12,7 +12,7 @@ use syn::spanned::Spanned;
 use syn::{Ident, Visibility};
 
 use crate::component::common::CommonSetter;
-use crate::component::field::readable;
+use crate::component::field::display_type;
 use crate::component::{Arity, Component, ComponentOption, OptionDefault, SetterArgument};
 
 impl Component {
@@ -29,30 +29,30 @@ impl Component {
         let constructor = self.write_constructor();
         let options = &self.options;
         let setters = options.iter().map(|option| option.write_setter(visibility));
-        let held = options
+        let value_getters = options
             .iter()
             .filter_map(ComponentOption::write_effective_value);
-        let common = self.common();
+        let common = self.common_setters();
         let common = common.map(|common| common.write(visibility, &self.meta));
         quote! {
             impl #ident {
                 #constructor
                 #(#setters)*
                 #(#common)*
-                #(#held)*
+                #(#value_getters)*
             }
         }
     }
 
     /// The setters that every component has. An option of its own with the same name takes the place of one.
-    fn common(&self) -> impl Iterator<Item = CommonSetter> {
-        let own = |common: &CommonSetter| {
+    fn common_setters(&self) -> impl Iterator<Item = CommonSetter> {
+        let is_overridden = |common: &CommonSetter| {
             let mut options = self.options.iter();
             options.any(|option| option.setter == common.name())
         };
         CommonSetter::ALL
             .into_iter()
-            .filter(move |common| !own(common))
+            .filter(move |common| !is_overridden(common))
     }
 
     fn write_constructor(&self) -> TokenStream {
@@ -68,7 +68,7 @@ impl Component {
             .map(|option| format!("- `{}`: {}", option.field, option.doc.replace('\n', " ")));
         let fields = self.options.iter().map(|ComponentOption { field, arity, .. }| match arity {
             Arity::Optional { .. } => quote!(#field: ::core::option::Option::None),
-            Arity::Each { .. } => quote!(#field: ::lurus_spec::__private::Vec::new()),
+            Arity::Repeated { .. } => quote!(#field: ::lurus_spec::__private::Vec::new()),
             Arity::Required => {
                 quote!(#field: ::lurus_spec::__private::model::Setting::new(#field, ::core::clone::Clone::clone(&#origin)))
             }
@@ -140,12 +140,12 @@ impl Component {
         let name = ident.to_string();
         let reference = self.reference();
         let rows = self.options.iter().map(ComponentOption::write_row);
-        let of_options = self.options.iter().filter(|option| {
+        let text_options = self.options.iter().filter(|option| {
             matches!(option.argument, SetterArgument::Input)
                 && !matches!(option.arity, Arity::Required)
         });
-        let texts = of_options.map(|option| &option.setter);
-        let common = self.common().filter(|common| common.takes_text());
+        let texts = text_options.map(|option| &option.setter);
+        let common = self.common_setters().filter(|common| common.takes_text());
         let common = common.map(|common| Ident::new(common.name(), Span::call_site()));
         let common: Vec<Ident> = common.collect();
         let texts = texts.chain(&common).map(|setter| {
@@ -221,7 +221,7 @@ impl ComponentOption {
         let setting = quote!(::lurus_spec::__private::model::Setting::new(value, origin));
         let option = self.name();
         let (store, often) = match &self.arity {
-            Arity::Optional { default } if let Some(help) = &self.once => (
+            Arity::Optional { default } if let Some(help) = &self.duplicate_help => (
                 quote!(self.meta.set_once(#option, &mut self.#field, #setting, #help);),
                 format!("Default: {}. A second value is an error.", default.as_str()),
             ),
@@ -232,7 +232,7 @@ impl ComponentOption {
                     default.as_str()
                 ),
             ),
-            Arity::Each { default } => (
+            Arity::Repeated { default } => (
                 quote!(self.#field.push(#setting);),
                 format!("Default: {default}. Each call adds one."),
             ),
@@ -288,15 +288,15 @@ impl ComponentOption {
     /// The option's row of the manual.
     fn write_row(&self) -> TokenStream {
         let name = self.name();
-        let ty = readable(&self.ty);
+        let ty = display_type(&self.ty);
         let default = match &self.arity {
             Arity::Optional { default } => Some(default.as_str()),
-            Arity::Each { default } => Some(default.as_str()),
+            Arity::Repeated { default } => Some(default.as_str()),
             Arity::Required => None,
         };
         let default = some_or_none(default);
-        let cost = variant(&self.cost);
-        let needs = self.needs.as_ref().map(variant);
+        let cost = variant_ident(&self.cost);
+        let needs = self.needs.as_ref().map(variant_ident);
         let needs =
             needs.map(|ability| quote!(::lurus_spec::__private::model::TargetFeature::#ability));
         let needs = some_or_none(needs);
@@ -320,7 +320,7 @@ impl ComponentOption {
     /// The statement that adds the shape of each value.
     fn write_shapes(&self) -> TokenStream {
         let field = &self.field;
-        let is_item = matches!(self.arity, Arity::Each { .. });
+        let is_item = matches!(self.arity, Arity::Repeated { .. });
         let push = quote! {
             shapes.push(::lurus_spec::__private::ShapeOf(&setting.value).setting_shape(#is_item));
         };
@@ -328,7 +328,7 @@ impl ComponentOption {
             Arity::Optional { .. } => quote! {
                 if let ::core::option::Option::Some(setting) = &self.#field { #push }
             },
-            Arity::Each { .. } => quote!(for setting in self.#field.iter() { #push }),
+            Arity::Repeated { .. } => quote!(for setting in self.#field.iter() { #push }),
             Arity::Required => quote!(let setting = &self.#field; #push),
         }
     }
@@ -342,7 +342,7 @@ impl ComponentOption {
         let setting = Ident::new("setting", self.ty.span());
         let record = quote_spanned!(self.ty.span()=> #row.record(#setting));
         match self.arity {
-            Arity::Optional { .. } | Arity::Each { .. } => quote! {
+            Arity::Optional { .. } | Arity::Repeated { .. } => quote! {
                 for #setting in self.#field.iter() {
                     records.push(#record);
                 }
@@ -375,6 +375,6 @@ fn cost_sentence(cost: OptionCost) -> &'static str {
 }
 
 /// The name of a variant.
-fn variant(value: &impl Debug) -> Ident {
+fn variant_ident(value: &impl Debug) -> Ident {
     format_ident!("{}", format!("{value:?}"))
 }

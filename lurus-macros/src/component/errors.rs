@@ -42,7 +42,7 @@ pub(super) fn one_of(words: &[&str]) -> String {
 }
 
 /// The one of `all` whose word an attribute has. `what` completes "… is not".
-pub(super) fn choose<T: Copy>(
+pub(super) fn parse_choice<T: Copy>(
     literal: &LitStr,
     all: &[T],
     word: fn(T) -> &'static str,

@@ -8,24 +8,24 @@ use syn::{GenericArgument, PathArguments, Type};
 /// A field's type, taken apart.
 pub(super) enum FieldType<'a> {
     Optional(&'a Type),
-    Each(&'a Type),
+    Repeated(&'a Type),
     Required(&'a Type),
 }
 
 impl<'a> FieldType<'a> {
-    pub(super) fn read(ty: &'a Type) -> Option<Self> {
-        if let Some(inner) = argument_of("Setting", ty) {
+    pub(super) fn parse(ty: &'a Type) -> Option<Self> {
+        if let Some(inner) = type_argument("Setting", ty) {
             Some(Self::Required(inner))
-        } else if let Some(inner) = argument_of("Option", ty) {
-            argument_of("Setting", inner).map(Self::Optional)
+        } else if let Some(inner) = type_argument("Option", ty) {
+            type_argument("Setting", inner).map(Self::Optional)
         } else {
-            argument_of("Setting", argument_of("Vec", ty)?).map(Self::Each)
+            type_argument("Setting", type_argument("Vec", ty)?).map(Self::Repeated)
         }
     }
 }
 
 /// The `T` of `Wrapper<T>`, whatever path leads to the wrapper.
-fn argument_of<'a>(wrapper: &str, ty: &'a Type) -> Option<&'a Type> {
+fn type_argument<'a>(wrapper: &str, ty: &'a Type) -> Option<&'a Type> {
     let Type::Path(path) = ty else { return None };
     let last = path.path.segments.last()?;
     let PathArguments::AngleBracketed(arguments) = &last.arguments else {
@@ -38,9 +38,9 @@ fn argument_of<'a>(wrapper: &str, ty: &'a Type) -> Option<&'a Type> {
 }
 
 /// A type as authors read it: names without the paths before them, references without their lifetimes.
-pub(crate) fn readable(ty: &Type) -> String {
+pub(crate) fn display_type(ty: &Type) -> String {
     if let Type::Reference(reference) = ty {
-        return format!("&{}", readable(&reference.elem));
+        return format!("&{}", display_type(&reference.elem));
     }
     let Type::Path(path) = ty else {
         return quote!(#ty).to_string();
@@ -53,7 +53,7 @@ pub(crate) fn readable(ty: &Type) -> String {
     };
     let arguments = arguments.args.iter().map(|argument| {
         if let GenericArgument::Type(ty) = argument {
-            readable(ty)
+            display_type(ty)
         } else {
             quote!(#argument).to_string()
         }

@@ -5,14 +5,14 @@
 use lurus_literal::OptionCost;
 use syn::{Data, DeriveInput, Field, Fields, Ident, Type};
 
-use crate::component::attribute::{Keys, named, read_kind};
+use crate::component::attribute::{OptionAttribute, attributes_named, read_kind};
 use crate::component::docs::paragraphs;
 use crate::component::errors::{Errors, one_of};
 use crate::component::field::FieldType;
 use crate::component::{Arity, Component, ComponentOption, SetterArgument};
 
 impl Component {
-    pub(super) fn read(input: &DeriveInput) -> syn::Result<Self> {
+    pub(super) fn parse(input: &DeriveInput) -> syn::Result<Self> {
         let mut errors = Errors::default();
         let ident = &input.ident;
         let refuse = |why: &str| Err(syn::Error::new(ident.span(), why));
@@ -50,7 +50,7 @@ impl Component {
                 check_meta(field, &mut errors);
                 continue;
             }
-            let Some(option) = ComponentOption::read(name, field, &mut errors) else {
+            let Some(option) = ComponentOption::parse(name, field, &mut errors) else {
                 continue;
             };
             let setter = &option.setter;
@@ -82,14 +82,14 @@ impl Component {
 }
 
 impl ComponentOption {
-    fn read(field: &Ident, syntax: &Field, errors: &mut Errors) -> Option<Self> {
-        if named(&syntax.attrs, "option").next().is_none() {
+    fn parse(field: &Ident, syntax: &Field, errors: &mut Errors) -> Option<Self> {
+        if attributes_named(&syntax.attrs, "option").next().is_none() {
             let why =
                 format!("`{field}` has no `#[option(…)]`: every field but `meta` is an option");
             errors.add(field, why);
             return None;
         }
-        let keys = Keys::read(&syntax.attrs, errors);
+        let keys = OptionAttribute::parse(&syntax.attrs, errors);
         let doc = paragraphs(&syntax.attrs).join("\n\n");
         if doc.is_empty() {
             let why =
@@ -97,31 +97,31 @@ impl ComponentOption {
             errors.add(field, why);
         }
         if keys.cost.is_none() {
-            let costs = one_of(&OptionCost::ALL.map(OptionCost::word));
+            let costs = one_of(&OptionCost::ALL.map(OptionCost::keyword));
             let why = format!(
                 "`{field}` does not say what a change costs: write `cost = \"…\"` with {costs}"
             );
             errors.add(field, why);
         }
         let argument = keys.argument(errors);
-        let Some(wrapped) = FieldType::read(&syntax.ty) else {
+        let Some(wrapped) = FieldType::parse(&syntax.ty) else {
             let why = "an option is `Option<Setting<T>>`, `Vec<Setting<T>>` with `each`, or `Setting<T>` with `required`";
             errors.add(&syntax.ty, why);
             return None;
         };
         let (ty, arity) = match wrapped {
-            FieldType::Optional(ty) => (ty, keys.optional(field, errors)),
-            FieldType::Each(ty) => (ty, keys.each(field, errors)),
-            FieldType::Required(ty) => (ty, keys.required(field, errors)),
+            FieldType::Optional(ty) => (ty, keys.optional_arity(field, errors)),
+            FieldType::Repeated(ty) => (ty, keys.repeated_arity(field, errors)),
+            FieldType::Required(ty) => (ty, keys.required_arity(field, errors)),
         };
         let is_derived =
             matches!(arity, Arity::Optional { .. }) && !matches!(argument, SetterArgument::Manual);
-        if let Some(once) = keys.once.as_ref().filter(|_| !is_derived) {
+        if let Some(once) = keys.duplicate_help.as_ref().filter(|_| !is_derived) {
             let why = "`once` is for the generated setter of an `Option<Setting<T>>`: remove it, and call `Meta::set_once` in a setter of your own";
             errors.add(once, why);
         }
         let setter = keys.each.unwrap_or_else(|| field.clone());
-        if let Some((_, why)) = RESERVED.iter().find(|(name, _)| setter == name) {
+        if let Some((_, why)) = RESERVED_NAMES.iter().find(|(name, _)| setter == name) {
             let why = format!("an option cannot be called `{setter}`: {why}");
             errors.add(&setter, why);
         }
@@ -134,10 +134,10 @@ impl ComponentOption {
             cost: keys.cost??,
             needs: keys.needs.flatten(),
             platform_compatible: keys.platform_compatible.is_some(),
-            once: keys.once.map(|help| help.value()),
+            duplicate_help: keys.duplicate_help.map(|help| help.value()),
             call: keys.call.map(|call| call.value()),
             values: keys.values.unwrap_or_default(),
-            doc_attributes: named(&syntax.attrs, "doc").cloned().collect(),
+            doc_attributes: attributes_named(&syntax.attrs, "doc").cloned().collect(),
             doc,
         })
     }
@@ -150,14 +150,14 @@ fn check_meta(field: &Field, errors: &mut Errors) {
         let why = "the field `meta` has the type `lurus::authoring::Meta`";
         errors.add(&field.ty, why);
     }
-    if let Some(attribute) = named(&field.attrs, "option").next() {
+    if let Some(attribute) = attributes_named(&field.attrs, "option").next() {
         let why = "`meta` is not an option: its setters are the same on every component";
         errors.add(attribute, why);
     }
 }
 
 /// Names that no option can have, and why.
-const RESERVED: [(&str, &str); 2] = [
+const RESERVED_NAMES: [(&str, &str); 2] = [
     ("new", "it is the constructor"),
     ("name", "it is the first argument of every constructor"),
 ];

@@ -23,7 +23,7 @@ fn errors(struct_tokens: TokenStream) -> Vec<String> {
 
 #[test]
 fn every_mistake_is_told_at_once() {
-    let told = errors(quote! {
+    let messages = errors(quote! {
         #[component(kind = "Web")]
         struct Web {
             #[option(cost = "never", retries = 3, default = "80")]
@@ -34,7 +34,7 @@ fn every_mistake_is_told_at_once() {
         }
     });
     assert_eq!(
-        told,
+        messages,
         [
             "`Web` is not a kind: a lower-case letter, then lower-case letters, digits and `-`, as in `redis-cluster`",
             "`Web` has no doc comment: say in one paragraph what it is, with `///`",
@@ -71,7 +71,7 @@ fn what_holds_when_unset_is_a_value_or_words() {
 
 #[test]
 fn a_default_is_said_once_and_where_there_can_be_one() {
-    let told = errors(quote! {
+    let messages = errors(quote! {
         /// A server.
         #[component(kind = "web")]
         struct Web {
@@ -91,7 +91,7 @@ fn a_default_is_said_once_and_where_there_can_be_one() {
         }
     });
     assert_eq!(
-        told,
+        messages,
         [
             "`default` and `default_value` both give the default: remove one",
             "`timeout` has no default: write `default_value = \"…\"`, or describe it in words with `default = \"…\"`",

@@ -3,10 +3,10 @@
 use quote::quote_spanned;
 use syn::{Expr, ExprMethodCall, Lit};
 
-use super::syntax::{chain, constructed_type, error, root};
+use super::syntax::{chain_root, constructed_type, error, method_chain};
 
 /// The options of every component for which a second call replaces the first.
-const SINGLE_VALUED: [&str; 5] = ["on", "network", "stack", "image", "memory"];
+const SINGLE_VALUED_OPTIONS: [&str; 5] = ["on", "network", "stack", "image", "memory"];
 
 const HOST: &str = "a host is not text: write `.on([hosts[1]])` for the second host of each cluster, \
                     or `.on([production::hosts::NODE_2])` for `node-2` of spec/production.toml";
@@ -20,13 +20,13 @@ pub(super) fn check_setter(call: &mut ExprMethodCall) {
     let option = call.method.to_string();
     let argument = &mut call.args[0];
     // `inventory.image("web")` is a lookup.
-    let is_new = constructed_type(root(&call.receiver)).is_some();
-    let is_repeated = chain(&call.receiver).any(|earlier| earlier.method == option);
-    *argument = match (option.as_str(), text(argument)) {
+    let is_new = constructed_type(chain_root(&call.receiver)).is_some();
+    let is_repeated = method_chain(&call.receiver).any(|earlier| earlier.method == option);
+    *argument = match (option.as_str(), first_string_literal(argument)) {
         ("on", Some(_)) => error(argument, HOST),
         ("network", Some(_)) => error(argument, NETWORK),
         ("image", Some(image)) if is_new => error(argument, &pin_advice(&image)),
-        (option, _) if is_repeated && SINGLE_VALUED.contains(&option) => {
+        (option, _) if is_repeated && SINGLE_VALUED_OPTIONS.contains(&option) => {
             let message = format!(
                 "`.{option}(…)` is set twice, and only this call would count: remove one of them"
             );
@@ -42,7 +42,7 @@ pub(super) fn check_constructor(expression: &mut Expr) {
         && let Expr::Call(call) = expression
         && let Some(argument) = call.args.get_mut(1)
     {
-        match text(argument) {
+        match first_string_literal(argument) {
             Some(image) => *argument = error(argument, &pin_advice(&image)),
             None => check_pinned(argument),
         }
@@ -82,20 +82,20 @@ fn check_pinned(argument: &mut Expr) {
 }
 
 /// A string literal, or the first one of a list.
-fn text(expression: &Expr) -> Option<String> {
+fn first_string_literal(expression: &Expr) -> Option<String> {
     if let Expr::Lit(literal) = expression
         && let Lit::Str(string) = &literal.lit
     {
         Some(string.value())
     } else if let Expr::Array(list) = expression {
-        list.elems.iter().find_map(text)
+        list.elems.iter().find_map(first_string_literal)
     } else if let Expr::Reference(reference) = expression {
-        text(&reference.expr)
+        first_string_literal(&reference.expr)
     } else if let Expr::Macro(call) = expression
         && call.mac.path.is_ident("vec")
     {
         let elements = &call.mac.tokens;
-        text(&syn::parse2::<Expr>(quote::quote!([#elements])).ok()?)
+        first_string_literal(&syn::parse2::<Expr>(quote::quote!([#elements])).ok()?)
     } else {
         None
     }

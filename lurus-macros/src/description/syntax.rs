@@ -7,7 +7,7 @@ use quote::ToTokens;
 use syn::{Expr, ExprMethodCall, Ident, Pat, Stmt};
 
 /// The method calls of a chain, the last one first.
-pub(super) fn chain(expression: &Expr) -> impl Iterator<Item = &ExprMethodCall> {
+pub(super) fn method_chain(expression: &Expr) -> impl Iterator<Item = &ExprMethodCall> {
     successors(method_call(expression), |call| method_call(&call.receiver))
 }
 
@@ -19,8 +19,8 @@ fn method_call(expression: &Expr) -> Option<&ExprMethodCall> {
 }
 
 /// What a chain of method calls begins with.
-pub(super) fn root(expression: &Expr) -> &Expr {
-    chain(expression)
+pub(super) fn chain_root(expression: &Expr) -> &Expr {
+    method_chain(expression)
         .last()
         .map_or(expression, |first| &first.receiver)
 }
@@ -61,9 +61,9 @@ pub(super) fn binding(statement: &Stmt) -> Option<(&Ident, &Expr)> {
 }
 
 /// Whether code has this identifier or punctuation, also inside macro calls.
-pub(super) fn mentions(code: &impl ToTokens, text: &str) -> bool {
+pub(super) fn contains_token(code: &impl ToTokens, text: &str) -> bool {
     code.to_token_stream().into_iter().any(|token| match token {
-        TokenTree::Group(group) => mentions(&group.stream(), text),
+        TokenTree::Group(group) => contains_token(&group.stream(), text),
         TokenTree::Ident(name) => name == text,
         TokenTree::Punct(sign) => sign.to_string() == text,
         TokenTree::Literal(_) => false,

@@ -14,7 +14,7 @@ use crate::parse::Located;
 use crate::site::{Host, Images, Network, Pin, RegistryMirror, Site};
 
 /// Generates the code: `images` first, then the sites by name, then the rule files by path.
-pub(crate) fn code(
+pub(crate) fn generate_code(
     images: &Images,
     sites: &BTreeMap<&str, Site>,
     rules: &BTreeMap<&str, &str>,
@@ -37,13 +37,13 @@ fn image_module(images: &Images) -> String {
     });
     let named = pins.iter();
     let named = named.map(|pin| (&pin.name, format!("`{}`", pin.image.value)));
-    let mut body = handles("ImageRef", named);
+    let mut body = handle_constants("ImageRef", named);
     body += &line(&quote!(
         use ::lurus_spec::__private::model::rows::{File, ImageRow};
     ));
     // It is a function because an image can have the name of any constant.
     let signature = quote!(pub(super) const fn rows() -> File<ImageRow>);
-    body += &rows_of(path, &signature, rows);
+    body += &rows_function(path, &signature, rows);
     let doc = format!("The images of `{path}`, for all sites.");
     module("images", &doc, &body)
 }
@@ -53,7 +53,7 @@ fn site_module(name: &str, site: &Site, requirements: Option<&str>) -> String {
     let networks = site.networks.iter().map(|network| {
         let (name, cidr) = (with_origin(&network.name), with_origin(&network.cidr));
         let gateway = some_or_none(network.gateway.as_ref().map(with_origin));
-        let routed = network.routed.iter().map(with_origin);
+        let routed = network.routed_ranges.iter().map(with_origin);
         quote!(NetworkRow { name: #name, cidr: #cidr, gateway: #gateway, routed: &[#(#routed),*] })
     });
     let hosts = site.hosts.iter().map(host_row);
@@ -71,7 +71,7 @@ fn site_module(name: &str, site: &Site, requirements: Option<&str>) -> String {
         mirror_rows()
     ));
     for network in &site.networks {
-        if let Some(range) = network.local.as_ref().map(with_origin) {
+        if let Some(range) = network.local_range.as_ref().map(with_origin) {
             let name = &network.name.value;
             value = quote!(::lurus_spec::__private::model::rows::with_local_range(#value, #path, #name, #range));
         }
@@ -92,10 +92,10 @@ fn site_module(name: &str, site: &Site, requirements: Option<&str>) -> String {
         line(&imports),
         network_module(path, &site.networks),
         host_module(path, &site.hosts),
-        documented(doc, &inventory),
-        rows_of(path, &network_rows, networks),
-        rows_of(path, &host_rows, hosts),
-        rows_of(path, &mirror_rows, mirrors),
+        with_doc_comment(doc, &inventory),
+        rows_function(path, &network_rows, networks),
+        rows_function(path, &host_rows, hosts),
+        rows_function(path, &mirror_rows, mirrors),
     ];
     module(name, &format!("The site of `{path}`."), &body.concat())
 }
@@ -121,27 +121,27 @@ fn network_module(path: &str, networks: &[Network]) -> String {
         };
         (&network.name.value, doc)
     });
-    let handles = handles("NetworkRef", named);
+    let handles = handle_constants("NetworkRef", named);
     module("networks", &format!("The networks of `{path}`."), &handles)
 }
 
 fn host_module(path: &str, hosts: &[Host]) -> String {
     let named = hosts.iter().map(|host| (&host.name.value, host_doc(host)));
-    let mut body = handles("HostRef", named);
-    let constants = hosts.iter().map(|host| constant(&host.name.value));
+    let mut body = handle_constants("HostRef", named);
+    let constants = hosts.iter().map(|host| constant_name(&host.name.value));
     let count = Literal::usize_unsuffixed(hosts.len());
     let all = quote!(pub const ALL: [::lurus_spec::__private::model::HostRef; #count] = [#(#constants),*];);
-    body += &documented("Every host, in the order of the file.", &all);
+    body += &with_doc_comment("Every host, in the order of the file.", &all);
     module("hosts", &format!("The hosts of `{path}`."), &body)
 }
 
 /// Generates a constant of this type for each name, with the description that editors show.
-fn handles<'a>(handle: &str, named: impl Iterator<Item = (&'a String, String)>) -> String {
+fn handle_constants<'a>(handle: &str, named: impl Iterator<Item = (&'a String, String)>) -> String {
     let handle = Ident::new(handle, Span::call_site());
     let constants = named.map(|(name, doc)| {
-        let constant = constant(name);
+        let constant = constant_name(name);
         let item = quote!(pub const #constant: #handle = #handle::new(#name););
-        documented(&doc, &item)
+        with_doc_comment(&doc, &item)
     });
     let constants: String = constants.collect();
     // An unused import would cause a warning in the description.
@@ -205,7 +205,12 @@ fn host_row(host: &Host) -> TokenStream {
     })
 }
 
-fn mirror_row(RegistryMirror { of, mirror }: &RegistryMirror) -> TokenStream {
+fn mirror_row(
+    RegistryMirror {
+        registry: of,
+        mirror,
+    }: &RegistryMirror,
+) -> TokenStream {
     let of = some_or_none(of.as_ref().map(|of| quote!(#of)));
     let mirror = with_origin(mirror);
     quote!(MirrorRow { of: #of, mirror: #mirror })
@@ -230,7 +235,7 @@ fn with_location<T>(value: &TokenStream, Located { origin, .. }: &Located<T>) ->
 
 /// The constant for a name: `NODE_1` for `node-1`. Different names always give different constants, because names have
 /// neither capital letters nor `_`.
-fn constant(name: &str) -> Ident {
+fn constant_name(name: &str) -> Ident {
     Ident::new(&identifier(name).to_ascii_uppercase(), Span::call_site())
 }
 
@@ -245,12 +250,16 @@ fn module(name: &str, doc: &str, body: &str) -> String {
 }
 
 /// A function that returns the rows of a file, with one row per line.
-fn rows_of(path: &str, signature: &TokenStream, rows: impl Iterator<Item = TokenStream>) -> String {
+fn rows_function(
+    path: &str,
+    signature: &TokenStream,
+    rows: impl Iterator<Item = TokenStream>,
+) -> String {
     let rows: String = rows.map(|row| format!("{row} ,\n")).collect();
     format!("{signature} {{ File {{ path : {path:?} , rows : & [\n{rows}] }} }}\n")
 }
 
-fn documented(doc: &str, item: &TokenStream) -> String {
+fn with_doc_comment(doc: &str, item: &TokenStream) -> String {
     format!("/// {doc}\n{item}\n")
 }
 

@@ -16,8 +16,13 @@ use crate::table_reader::{Hint, Key, TableReader, optional, required, required_w
 
 const ADDRESSES: Key = required("addresses", "addresses = { data = \"10.0.1.11\" }");
 const INSTANCE: Key = optional("instance", "instance = \"ecs.r7.xlarge\"");
-const CORES: Key = required_without("instance", INSTEAD, "cores", "cores = 4");
-const MEMORY: Key = required_without("instance", INSTEAD, "memory", "memory = \"16GiB\"");
+const CORES: Key = required_without("instance", INSTANCE_ALTERNATIVE, "cores", "cores = 4");
+const MEMORY: Key = required_without(
+    "instance",
+    INSTANCE_ALTERNATIVE,
+    "memory",
+    "memory = \"16GiB\"",
+);
 const DISK: Key = required("disk", "disk = \"100GiB\"");
 const DISK_KIND: Key = optional("disk_kind", "disk_kind = \"ssd\"");
 const ZONE: Key = optional("zone", "zone = \"a\"");
@@ -64,7 +69,8 @@ const HINTS: [Hint; 5] = [
 ];
 
 /// The alternative to writing the cores and the memory of a host.
-const INSTEAD: &str = "`instance = \"ecs.r7.xlarge\"` in place of `cores` and `memory`";
+const INSTANCE_ALTERNATIVE: &str =
+    "`instance = \"ecs.r7.xlarge\"` in place of `cores` and `memory`";
 
 /// The cores and the memory of a host, and the instance type that determines both, if there is one.
 #[derive(Default)]
@@ -75,22 +81,22 @@ struct HostSize {
 }
 
 impl TableReader<'_> {
-    pub(crate) fn hosts(&mut self, hosts: &Entry<'_>, declared: &[&str]) -> Vec<Host> {
-        let Some(table) = self.table(hosts, "[hosts.node-1]") else {
+    pub(crate) fn read_hosts(&mut self, hosts: &Entry<'_>, declared: &[&str]) -> Vec<Host> {
+        let Some(table) = self.read_table(hosts, "[hosts.node-1]") else {
             return Vec::new();
         };
         let entries = self.source.entries(table).into_iter();
-        let hosts = entries.filter_map(|entry| self.host(&entry, declared));
+        let hosts = entries.filter_map(|entry| self.read_host(&entry, declared));
         hosts.collect()
     }
 
-    fn host(&mut self, entry: &Entry<'_>, declared: &[&str]) -> Option<Host> {
-        let name = self.name::<HostName>(entry);
+    fn read_host(&mut self, entry: &Entry<'_>, declared: &[&str]) -> Option<Host> {
+        let name = self.read_name::<HostName>(entry);
         if entry.key == "all" {
             let title = "a host cannot be called `all`";
             let label = "`hosts::ALL` is the list of all hosts";
             let help = "write another name, such as `node-1`";
-            self.refuse(&entry.key_origin, title, label, help);
+            self.report_error(&entry.key_origin, title, label, help);
         }
         let what = format!("host {}", display_key(entry.key));
         let [
@@ -108,7 +114,7 @@ impl TableReader<'_> {
             ssh_user,
             ssh_port,
             open_ports,
-        ] = self.fields(
+        ] = self.read_fields(
             entry,
             &what,
             "[hosts.node-1]",
@@ -130,30 +136,31 @@ impl TableReader<'_> {
             ],
             &HINTS,
         )?;
-        let addresses = addresses.and_then(|field| self.addresses(&field, &what, declared));
+        let addresses = addresses.and_then(|field| self.read_addresses(&field, &what, declared));
         let given = match instance {
-            Some(field) => self.instance(&field, &what, [cores, memory]),
+            Some(field) => self.read_instance(&field, &what, [cores, memory]),
             None => HostSize {
-                cores: cores.and_then(|field| self.cores(&field, &what)),
-                memory: memory.and_then(|field| self.text::<Size>(&field, &what, MEMORY.example)),
+                cores: cores.and_then(|field| self.read_cores(&field, &what)),
+                memory: memory
+                    .and_then(|field| self.read_text::<Size>(&field, &what, MEMORY.example)),
                 instance: None,
             },
         };
-        let disk = disk.and_then(|field| self.text::<Size>(&field, &what, DISK.example));
-        let disk_kind =
-            disk_kind.and_then(|field| self.text::<DiskKind>(&field, &what, DISK_KIND.example));
-        let zone = zone.and_then(|field| self.text::<Name>(&field, &what, ZONE.example));
-        let public = public.and_then(|field| self.public(&field, &what));
+        let disk = disk.and_then(|field| self.read_text::<Size>(&field, &what, DISK.example));
+        let disk_kind = disk_kind
+            .and_then(|field| self.read_text::<DiskKind>(&field, &what, DISK_KIND.example));
+        let zone = zone.and_then(|field| self.read_text::<Name>(&field, &what, ZONE.example));
+        let public = public.and_then(|field| self.read_public_address(&field, &what));
         let public_ipv6 = public_ipv6
-            .and_then(|field| self.text::<PublicIpv6>(&field, &what, PUBLIC_IPV6.example));
+            .and_then(|field| self.read_text::<PublicIpv6>(&field, &what, PUBLIC_IPV6.example));
         let public_nat =
-            public_nat.and_then(|field| self.text::<Ip>(&field, &what, PUBLIC_NAT.example));
+            public_nat.and_then(|field| self.read_text::<Ip>(&field, &what, PUBLIC_NAT.example));
         let ssh_address = ssh_address
-            .and_then(|field| self.text::<SshAddress>(&field, &what, SSH_ADDRESS.example));
+            .and_then(|field| self.read_text::<SshAddress>(&field, &what, SSH_ADDRESS.example));
         let ssh_user =
-            ssh_user.and_then(|field| self.text::<SshUser>(&field, &what, SSH_USER.example));
-        let ssh_port = ssh_port.and_then(|field| self.ssh_port(&field, &what));
-        let open_ports = open_ports.map_or_default(|field| self.open_ports(&field, &what));
+            ssh_user.and_then(|field| self.read_text::<SshUser>(&field, &what, SSH_USER.example));
+        let ssh_port = ssh_port.and_then(|field| self.read_ssh_port(&field, &what));
+        let open_ports = open_ports.map_or_default(|field| self.read_open_ports(&field, &what));
         Some(Host {
             name: name?,
             addresses: addresses?,
@@ -173,21 +180,21 @@ impl TableReader<'_> {
         })
     }
 
-    fn public(&mut self, field: &Entry<'_>, what: &str) -> Option<Located<String>> {
+    fn read_public_address(&mut self, field: &Entry<'_>, what: &str) -> Option<Located<String>> {
         if let DeValue::String(text) = field.value
             && let Ok(address) = text.parse::<PublicIpv6>()
         {
             let title = format!("`public` of {what} takes an IPv4 address");
             let help = format!("write `public_ipv6 = \"{address}\"`");
-            self.refuse(&field.value_origin, title, "", help);
+            self.report_error(&field.value_origin, title, "", help);
             return None;
         }
-        self.text::<Ip>(field, what, PUBLIC.example)
+        self.read_text::<Ip>(field, what, PUBLIC.example)
     }
 
-    fn ssh_port(&mut self, field: &Entry<'_>, what: &str) -> Option<Located<String>> {
+    fn read_ssh_port(&mut self, field: &Entry<'_>, what: &str) -> Option<Located<String>> {
         let DeValue::Integer(number) = field.value else {
-            self.wrong_type(field, what, "a whole number", SSH_PORT.example);
+            self.report_wrong_type(field, what, "a whole number", SSH_PORT.example);
             return None;
         };
         let port = u16::from_str_radix(number.as_str(), number.radix()).ok();
@@ -198,33 +205,33 @@ impl TableReader<'_> {
                 "write a number from 1 to 65535, as in `{}`",
                 SSH_PORT.example
             );
-            self.refuse(&field.value_origin, title, "", help);
+            self.report_error(&field.value_origin, title, "", help);
         }
         Some(field.located(port?.to_string()))
     }
 
-    fn open_ports(&mut self, field: &Entry<'_>, what: &str) -> Vec<Located<String>> {
+    fn read_open_ports(&mut self, field: &Entry<'_>, what: &str) -> Vec<Located<String>> {
         let Some(items) = self.source.items(field) else {
-            self.wrong_type(field, what, "an array", OPEN_PORTS.example);
+            self.report_wrong_type(field, what, "an array", OPEN_PORTS.example);
             return Vec::new();
         };
-        let port = |item| self.text::<OpenPort>(item, what, OPEN_PORTS.example);
+        let port = |item| self.read_text::<OpenPort>(item, what, OPEN_PORTS.example);
         items.iter().filter_map(port).collect()
     }
 
     /// Looks up the size of an instance type. A host that also has `cores` or `memory` is a mistake, even if the values
     /// match.
-    fn instance(
+    fn read_instance(
         &mut self,
         field: &Entry<'_>,
         what: &str,
         besides: [Option<Entry<'_>>; 2],
     ) -> HostSize {
         let DeValue::String(text) = field.value else {
-            self.wrong_type(field, what, "a string", INSTANCE.example);
+            self.report_wrong_type(field, what, "a string", INSTANCE.example);
             return HostSize::default();
         };
-        let Some(found) = instance::named(text) else {
+        let Some(found) = instance::find_by_name(text) else {
             self.unknown_instance(field, text);
             return HostSize::default();
         };
@@ -259,16 +266,16 @@ impl TableReader<'_> {
             Some(near) => format!("did you mean `{near}`? for another type, {size}"),
             None => format!("{size} instead"),
         };
-        self.refuse(&field.value_origin, title, "", help);
+        self.report_error(&field.value_origin, title, "", help);
     }
 
-    fn addresses(
+    fn read_addresses(
         &mut self,
         field: &Entry<'_>,
         what: &str,
         declared: &[&str],
     ) -> Option<Vec<(String, Located<String>)>> {
-        let table = self.table(field, ADDRESSES.example)?;
+        let table = self.read_table(field, ADDRESSES.example)?;
         let entries = self.source.entries(table);
         let address = |entry: &Entry<'_>| {
             let network = display_key(entry.key);
@@ -281,17 +288,17 @@ impl TableReader<'_> {
                         format!("declare `[networks.{network}]` with its `cidr`")
                     }
                 };
-                self.refuse(&entry.key_origin, title, "", help);
+                self.report_error(&entry.key_origin, title, "", help);
             }
-            let ip = self.text::<Ip>(entry, what, &format!("{network} = \"10.0.1.11\""));
+            let ip = self.read_text::<Ip>(entry, what, &format!("{network} = \"10.0.1.11\""));
             Some((entry.key.to_owned(), ip?))
         };
         Some(entries.iter().filter_map(address).collect())
     }
 
-    fn cores(&mut self, field: &Entry<'_>, what: &str) -> Option<Located<u32>> {
+    fn read_cores(&mut self, field: &Entry<'_>, what: &str) -> Option<Located<u32>> {
         let DeValue::Integer(number) = field.value else {
-            self.wrong_type(field, what, "a whole number", CORES.example);
+            self.report_wrong_type(field, what, "a whole number", CORES.example);
             return None;
         };
         match u32::from_str_radix(number.as_str(), number.radix()) {
@@ -299,7 +306,7 @@ impl TableReader<'_> {
             Ok(_) | Err(_) => {
                 let title = format!("{what} cannot have {number} cores");
                 let help = format!("write a number of at least 1, as in `{}`", CORES.example);
-                self.refuse(&field.value_origin, title, "", help);
+                self.report_error(&field.value_origin, title, "", help);
                 None
             }
         }

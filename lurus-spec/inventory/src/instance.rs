@@ -10,7 +10,7 @@ pub(crate) struct Instance {
     pub(crate) memory_gib: u32,
 }
 
-pub(crate) fn named(name: &str) -> Option<&'static Instance> {
+pub(crate) fn find_by_name(name: &str) -> Option<&'static Instance> {
     INSTANCE_TYPES.iter().find(|instance| instance.name == name)
 }
 

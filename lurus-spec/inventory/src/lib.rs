@@ -144,30 +144,30 @@ pub fn compile(files: &[File]) -> Result<String, Report> {
                 continue;
             }
         };
-        if file.path.starts_with(RULES) {
+        if file.path.starts_with(RULES_DIR) {
             rules.insert(file.path.as_str(), source.text());
-        } else if file.path == REQUIREMENTS {
+        } else if file.path == REQUIREMENTS_FILE {
             requirements = Some(source.text());
-        } else if file.stem() == IMAGES {
-            let (read, findings) = site::images(&source);
+        } else if file.stem() == IMAGES_FILE_STEM {
+            let (read, findings) = site::read_images(&source);
             report.extend(findings);
             images = read;
         } else {
-            report.extend(misnamed(file));
-            let (read, findings) = site::site(&source);
+            report.extend(check_site_name(file));
+            let (read, findings) = site::read_site(&source);
             report.extend(findings);
             sites.insert(file.stem(), read);
         }
     }
     if report.is_empty() {
-        Ok(emit::code(&images, &sites, &rules, requirements))
+        Ok(emit::generate_code(&images, &sites, &rules, requirements))
     } else {
         Err(report)
     }
 }
 
 /// Formats the mistakes in these files for printing, with their source lines.
-pub fn draw(files: &[File], report: &Report) -> String {
+pub fn render_errors(files: &[File], report: &Report) -> String {
     let source = |path: &str| {
         let file = files.iter().find(|file| file.path == path)?;
         let readable = file.bytes.len() <= MAX_BYTES;
@@ -194,13 +194,13 @@ impl File {
 }
 
 /// The folder for the alert rules that a team wrote itself.
-pub const RULES: &str = "spec/rules/";
+pub const RULES_DIR: &str = "spec/rules/";
 
 /// The team's own list of Python packages for the Patroni image.
-const REQUIREMENTS: &str = "spec/patroni-requirements.txt";
+const REQUIREMENTS_FILE: &str = "spec/patroni-requirements.txt";
 
 /// The name, without extension, of the file with the images.
-const IMAGES: &str = "images";
+const IMAGES_FILE_STEM: &str = "images";
 
 /// Rust keywords, which cannot be the name of a module or a crate.
 pub const RUST_KEYWORDS: &[&str] = &[
@@ -212,7 +212,7 @@ pub const RUST_KEYWORDS: &[&str] = &[
 ];
 
 /// Reports a site's file whose name cannot be the name of a site.
-fn misnamed(file: &File) -> Option<Diagnostic> {
+fn check_site_name(file: &File) -> Option<Diagnostic> {
     let stem = file.stem();
     let why = match stem.parse::<lurus_literal::Name>() {
         Err(error) => error.to_string(),
@@ -227,7 +227,7 @@ fn misnamed(file: &File) -> Option<Diagnostic> {
 }
 
 /// The extensions of rule files, in upper or lower case.
-const ENDINGS: [&str; 3] = ["yml", "yaml", "rules"];
+const RULE_FILE_EXTENSIONS: [&str; 3] = ["yml", "yaml", "rules"];
 
 /// The use of a file below `spec/`, determined by its path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -244,16 +244,16 @@ pub enum FileRole {
 /// Determines the use of a file.
 pub fn role(path: &str) -> FileRole {
     let name = path.rsplit('/').next().unwrap_or(path);
-    let (stem, ending) = name.rsplit_once('.').unwrap_or((name, ""));
+    let (stem, extension) = name.rsplit_once('.').unwrap_or((name, ""));
     // Editors and file managers leave these beside any file.
     if name.starts_with(['.', '#']) || name.ends_with('~') || name.ends_with(":Zone.Identifier") {
         return FileRole::Other;
     }
-    let Some(below) = path.strip_prefix(RULES) else {
+    let Some(below) = path.strip_prefix(RULES_DIR) else {
         let is_site = path
             .strip_prefix("spec/")
             .is_some_and(|name| !name.contains('/'));
-        return if is_site && ending == "toml" || path == REQUIREMENTS {
+        return if is_site && extension == "toml" || path == REQUIREMENTS_FILE {
             FileRole::Data
         } else {
             FileRole::Other
@@ -261,10 +261,14 @@ pub fn role(path: &str) -> FileRole {
     };
     // Hidden folders belong to editors and to git.
     let is_hidden = below.split('/').any(|part| part.starts_with('.'));
-    let is = |known: &[&str]| known.iter().any(|known| known.eq_ignore_ascii_case(ending));
+    let is = |known: &[&str]| {
+        known
+            .iter()
+            .any(|known| known.eq_ignore_ascii_case(extension))
+    };
     if is_hidden || is(&["md", "txt", "rs"]) || stem.eq_ignore_ascii_case("readme") {
         FileRole::Other
-    } else if is(&ENDINGS) {
+    } else if is(&RULE_FILE_EXTENSIONS) {
         FileRole::Data
     } else {
         FileRole::Ignored

@@ -15,39 +15,43 @@ const MIRRORS: Key = optional("mirrors", "[registry.mirrors]");
 
 impl TableReader<'_> {
     /// Reads the mirrors: first the one for all registries, then those for single registries in the order of the file.
-    pub(crate) fn mirrors(&mut self, entry: &Entry<'_>) -> Vec<RegistryMirror> {
+    pub(crate) fn read_mirrors(&mut self, entry: &Entry<'_>) -> Vec<RegistryMirror> {
         let keys = [MIRROR, MIRRORS];
-        let Some([every, single]) = self.fields(entry, "the registry", "[registry]", keys, &[])
+        let Some([default_mirror, single]) =
+            self.read_fields(entry, "the registry", "[registry]", keys, &[])
         else {
             return Vec::new();
         };
-        let every = every.and_then(|field| {
-            let mirror = self.text::<Mirror>(&field, "the registry", MIRROR.example)?;
-            Some(RegistryMirror { of: None, mirror })
+        let default_mirror = default_mirror.and_then(|field| {
+            let mirror = self.read_text::<Mirror>(&field, "the registry", MIRROR.example)?;
+            Some(RegistryMirror {
+                registry: None,
+                mirror,
+            })
         });
-        let single = single.map(|field| self.mirrors_of(&field));
+        let single = single.map(|field| self.read_registry_mirrors(&field));
         let single = single.into_iter().flatten();
-        every.into_iter().chain(single).collect()
+        default_mirror.into_iter().chain(single).collect()
     }
 
-    fn mirrors_of(&mut self, field: &Entry<'_>) -> Vec<RegistryMirror> {
-        let Some(table) = self.table(field, MIRRORS.example) else {
+    fn read_registry_mirrors(&mut self, field: &Entry<'_>) -> Vec<RegistryMirror> {
+        let Some(table) = self.read_table(field, MIRRORS.example) else {
             return Vec::new();
         };
         let entries = self.source.entries(table);
         let mirror = |entry: &Entry<'_>| {
             if let DeValue::Table(_) = entry.value {
-                self.unquoted(entry);
+                self.report_unquoted_registry(entry);
                 return None;
             }
-            let of = self.name::<Registry>(entry);
+            let registry = self.read_name::<Registry>(entry);
             let example = format!(
                 "\"{}\" = \"registry.example.com/mirror\"",
                 display_key(entry.key)
             );
-            let mirror = self.text::<Mirror>(entry, "the mirrors", &example);
+            let mirror = self.read_text::<Mirror>(entry, "the mirrors", &example);
             Some(RegistryMirror {
-                of: Some(of?.value),
+                registry: Some(registry?.value),
                 mirror: mirror?,
             })
         };
@@ -55,9 +59,9 @@ impl TableReader<'_> {
     }
 
     /// Reports `docker.io = "…"` without quotes, which TOML reads as a table `docker` with a key `io`.
-    fn unquoted(&mut self, entry: &Entry<'_>) {
+    fn report_unquoted_registry(&mut self, entry: &Entry<'_>) {
         let title = format!("`{}` of the mirrors is a table", display_key(entry.key));
         let help = "put the registry in quotation marks, as in `\"docker.io\" = \"registry.example.com/mirror\"`";
-        self.refuse(&entry.key_origin, title, "expected a registry", help);
+        self.report_error(&entry.key_origin, title, "expected a registry", help);
     }
 }

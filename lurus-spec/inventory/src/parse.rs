@@ -85,8 +85,8 @@ impl<'a> Source<'a> {
         for error in &errors {
             let start = error.span().map_or(self.text().len(), |span| span.start);
             let place = self.origin(start);
-            let is_double = error.message() == "duplicate key";
-            if is_double && start < again {
+            let is_duplicate = error.message() == "duplicate key";
+            if is_duplicate && start < again {
                 continue;
             }
             // One broken line can cause several errors, and the first explains the cause.
@@ -98,8 +98,8 @@ impl<'a> Source<'a> {
                 mistakes.push(Diagnostic::error(None, title).help("fix the shown mistakes first"));
                 break;
             }
-            if is_double {
-                let (finding, end) = self.double(start);
+            if is_duplicate {
+                let (finding, end) = self.duplicate_key_finding(start);
                 mistakes.push(finding);
                 again = end;
             } else if self.has_unicode_space(start) {
@@ -120,7 +120,7 @@ impl<'a> Source<'a> {
     }
 
     /// The finding about a table or a key that is declared again at this byte, and the end of the table.
-    fn double(&self, at: usize) -> (Diagnostic, usize) {
+    fn duplicate_key_finding(&self, at: usize) -> (Diagnostic, usize) {
         let is_table = |line: &str| line.trim_start().starts_with('[');
         let name = |line: &'a str| {
             let end = if is_table(line) { '#' } else { '=' };
@@ -190,12 +190,12 @@ pub(crate) struct Located<T> {
 }
 
 /// The number of characters of a key that are shown. Valid names are shorter.
-const MAX_SHOWN: usize = 70;
+const MAX_KEY_CHARS: usize = 70;
 
 /// A key as shown in findings: control characters are escaped, and long keys are cut off.
 pub(crate) fn display_key(key: &str) -> String {
     let escaped = key.escape_debug().to_string();
-    match escaped.char_indices().nth(MAX_SHOWN) {
+    match escaped.char_indices().nth(MAX_KEY_CHARS) {
         Some((end, _)) => format!("{}…", &escaped[..end]),
         None => escaped,
     }

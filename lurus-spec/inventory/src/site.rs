@@ -35,9 +35,9 @@ pub(crate) struct Network {
     pub(crate) cidr: Located<String>,
     pub(crate) gateway: Option<Located<String>>,
     /// Its ranges at other places.
-    pub(crate) routed: Vec<Located<String>>,
+    pub(crate) routed_ranges: Vec<Located<String>>,
     /// Its range on local Docker.
-    pub(crate) local: Option<Located<String>>,
+    pub(crate) local_range: Option<Located<String>>,
 }
 
 /// `[hosts.<name>]`
@@ -63,30 +63,32 @@ pub(crate) struct Host {
 /// `[registry]`
 pub(crate) struct RegistryMirror {
     /// The registry; `None` for every registry.
-    pub(crate) of: Option<String>,
+    pub(crate) registry: Option<String>,
     pub(crate) mirror: Located<String>,
 }
 
 /// Reads `images.toml`.
-pub(crate) fn images(source: &Source<'_>) -> (Images, Vec<Diagnostic>) {
+pub(crate) fn read_images(source: &Source<'_>) -> (Images, Vec<Diagnostic>) {
     let (root, errors) = source.tables();
-    let mut reading = TableReader::new(source, errors);
+    let mut reader = TableReader::new(source, errors);
     let mut images = Images {
         path: source.path().to_owned(),
         pins: Vec::new(),
     };
     for entry in source.entries(&root) {
         match entry.key {
-            "images" => images.pins = reading.pins(&entry),
-            _ => reading.unknown(&entry, "the images file", &["images"], Some(SITE_TABLES)),
+            "images" => images.pins = reader.read_pins(&entry),
+            _ => {
+                reader.report_unknown_key(&entry, "the images file", &["images"], Some(SITE_TABLES))
+            }
         }
     }
-    (images, reading.findings())
+    (images, reader.findings())
 }
 
-pub(crate) fn site(source: &Source<'_>) -> (Site, Vec<Diagnostic>) {
+pub(crate) fn read_site(source: &Source<'_>) -> (Site, Vec<Diagnostic>) {
     let (root, errors) = source.tables();
-    let mut reading = TableReader::new(source, errors);
+    let mut reader = TableReader::new(source, errors);
     let mut site = Site {
         path: source.path().to_owned(),
         ..Site::default()
@@ -100,13 +102,13 @@ pub(crate) fn site(source: &Source<'_>) -> (Site, Vec<Diagnostic>) {
         .collect();
     for entry in &entries {
         match entry.key {
-            "networks" => site.networks = reading.networks(entry),
-            "hosts" => site.hosts = reading.hosts(entry, &declared),
-            "registry" => site.mirrors = reading.mirrors(entry),
-            _ => reading.unknown(entry, "a site", &SITE_KEYS, Some(IMAGE_TABLES)),
+            "networks" => site.networks = reader.read_networks(entry),
+            "hosts" => site.hosts = reader.read_hosts(entry, &declared),
+            "registry" => site.mirrors = reader.read_mirrors(entry),
+            _ => reader.report_unknown_key(entry, "a site", &SITE_KEYS, Some(IMAGE_TABLES)),
         }
     }
-    (site, reading.findings())
+    (site, reader.findings())
 }
 
 const SITE_KEYS: [&str; 3] = ["networks", "hosts", "registry"];
@@ -125,16 +127,16 @@ const ROUTED: Key = optional("routed", "routed = { munich = \"10.8.1.0/24\" }");
 const LOCAL: Key = optional("local", "local = \"10.213.0.0/24\"");
 
 impl TableReader<'_> {
-    fn pins(&mut self, images: &Entry<'_>) -> Vec<Pin> {
-        let Some(table) = self.table(images, "[images]") else {
+    fn read_pins(&mut self, images: &Entry<'_>) -> Vec<Pin> {
+        let Some(table) = self.read_table(images, "[images]") else {
             return Vec::new();
         };
         let entries = self.source.entries(table);
         let pin = |entry: &Entry<'_>| {
-            let name = self.name::<Name>(entry);
+            let name = self.read_name::<Name>(entry);
             let what = format!("image {}", display_key(entry.key));
             let example = format!("{0} = \"{0}:1.2.3\"", display_key(entry.key));
-            let image = self.text::<Image>(entry, &what, &example);
+            let image = self.read_text::<Image>(entry, &what, &example);
             Some(Pin {
                 name: name?.value,
                 image: image?,
@@ -143,46 +145,47 @@ impl TableReader<'_> {
         entries.iter().filter_map(pin).collect()
     }
 
-    fn networks(&mut self, networks: &Entry<'_>) -> Vec<Network> {
-        let Some(table) = self.table(networks, "[networks.data]") else {
+    fn read_networks(&mut self, networks: &Entry<'_>) -> Vec<Network> {
+        let Some(table) = self.read_table(networks, "[networks.data]") else {
             return Vec::new();
         };
         let entries = self.source.entries(table).into_iter();
-        let networks = entries.filter_map(|entry| self.network(&entry));
+        let networks = entries.filter_map(|entry| self.read_network(&entry));
         networks.collect()
     }
 
-    fn network(&mut self, entry: &Entry<'_>) -> Option<Network> {
-        let name = self.name::<Name>(entry);
+    fn read_network(&mut self, entry: &Entry<'_>) -> Option<Network> {
+        let name = self.read_name::<Name>(entry);
         let what = format!("network {}", display_key(entry.key));
         let keys = [CIDR, GATEWAY, ROUTED, LOCAL];
         let [cidr, gateway, routed, local] =
-            self.fields(entry, &what, "[networks.data]", keys, &[])?;
-        let cidr = cidr.and_then(|field| self.range(&field, &what));
-        let gateway = gateway.and_then(|field| self.text::<Ip>(&field, &what, GATEWAY.example));
-        let routed = routed.and_then(|field| self.table(&field, ROUTED.example));
+            self.read_fields(entry, &what, "[networks.data]", keys, &[])?;
+        let cidr = cidr.and_then(|field| self.read_range(&field, &what));
+        let gateway =
+            gateway.and_then(|field| self.read_text::<Ip>(&field, &what, GATEWAY.example));
+        let routed = routed.and_then(|field| self.read_table(&field, ROUTED.example));
         let routed = routed.map_or_default(|table| self.source.entries(table));
         let routed = routed.iter();
-        let routed = routed.filter_map(|range| self.range(range, &what));
+        let routed = routed.filter_map(|range| self.read_range(range, &what));
         let routed = routed.collect();
-        let local = local.and_then(|field| self.text::<Cidr>(&field, &what, LOCAL.example));
+        let local = local.and_then(|field| self.read_text::<Cidr>(&field, &what, LOCAL.example));
         Some(Network {
             name: name?,
             cidr: cidr?,
             gateway,
-            routed,
-            local,
+            routed_ranges: routed,
+            local_range: local,
         })
     }
 
-    fn range(&mut self, field: &Entry<'_>, what: &str) -> Option<Located<String>> {
-        let range = self.text::<Cidr>(field, what, CIDR.example)?;
+    fn read_range(&mut self, field: &Entry<'_>, what: &str) -> Option<Located<String>> {
+        let range = self.read_text::<Cidr>(field, what, CIDR.example)?;
         if range.value == "0.0.0.0/0" {
             let title = format!("{what} cannot be the whole internet");
             let help = "write the range that the hosts share, such as `10.0.1.0/24`; add further \
                         ranges with `routed`, and give a host its public address with `public = \
                         \"203.0.113.7\"`";
-            self.refuse(&range.origin, title, "", help);
+            self.report_error(&range.origin, title, "", help);
             return None;
         }
         Some(range)

@@ -28,7 +28,7 @@ impl<'a> TableReader<'a> {
     }
 
     /// Notes a mistake, and what to write instead.
-    pub(crate) fn refuse(
+    pub(crate) fn report_error(
         &mut self,
         origin: &Origin,
         title: impl Into<String>,
@@ -42,27 +42,27 @@ impl<'a> TableReader<'a> {
     /// Every mistake. Values on a line with a syntax error are not reported again.
     pub(crate) fn findings(mut self) -> Vec<Diagnostic> {
         let line = |finding: &Diagnostic| finding.place().map(|place| place.line);
-        let broken: Vec<_> = self.errors.iter().map(line).collect();
+        let error_lines: Vec<_> = self.errors.iter().map(line).collect();
         self.findings
-            .retain(|finding| !broken.contains(&line(finding)));
+            .retain(|finding| !error_lines.contains(&line(finding)));
         self.errors.append(&mut self.findings);
         self.errors
     }
 
     /// Reads the key as a name.
-    pub(crate) fn name<T: Literal>(&mut self, entry: &Entry<'_>) -> Option<Located<String>> {
+    pub(crate) fn read_name<T: Literal>(&mut self, entry: &Entry<'_>) -> Option<Located<String>> {
         self.checked::<T>(entry.key, &entry.key_origin, "")
     }
 
     /// Reads the value as a text and checks it with its parser.
-    pub(crate) fn text<T: Literal>(
+    pub(crate) fn read_text<T: Literal>(
         &mut self,
         field: &Entry<'_>,
         what: &str,
         example: &str,
     ) -> Option<Located<String>> {
         let DeValue::String(text) = field.value else {
-            self.wrong_type(field, what, "a string", example);
+            self.report_wrong_type(field, what, "a string", example);
             return None;
         };
         let label = format!("`{}` of {what}", display_key(field.key));
@@ -75,8 +75,8 @@ impl<'a> TableReader<'a> {
         origin: &Origin,
         label: &str,
     ) -> Option<Located<String>> {
-        let checked = if text.len() > MAX_TEXT {
-            Err(format!("a string has more than {MAX_TEXT} bytes"))
+        let checked = if text.len() > MAX_TEXT_BYTES {
+            Err(format!("a string has more than {MAX_TEXT_BYTES} bytes"))
         } else {
             text.parse::<T>().map_err(|error| error.to_string())
         };
@@ -92,7 +92,7 @@ impl<'a> TableReader<'a> {
     }
 
     /// Reads the value as a table; `example` shows how such a table begins.
-    pub(crate) fn table<'t>(
+    pub(crate) fn read_table<'t>(
         &mut self,
         entry: &Entry<'t>,
         example: &str,
@@ -105,14 +105,14 @@ impl<'a> TableReader<'a> {
                 with_article(entry.value)
             );
             let help = format!("write `{example}`");
-            self.refuse(&entry.value_origin, title, "expected a table", help);
+            self.report_error(&entry.value_origin, title, "expected a table", help);
         }
         table
     }
 
     /// Reads the values of these keys from the table of an entry, in the order of the keys; `None` for a missing key.
     /// Reports missing required keys and unknown keys. Returns `None` if the entry is not a table.
-    pub(crate) fn fields<'t, const N: usize>(
+    pub(crate) fn read_fields<'t, const N: usize>(
         &mut self,
         entry: &Entry<'t>,
         what: &str,
@@ -120,7 +120,7 @@ impl<'a> TableReader<'a> {
         keys: [Key; N],
         hints: &[Hint],
     ) -> Option<[Option<Entry<'t>>; N]> {
-        let table = self.table(entry, example)?;
+        let table = self.read_table(entry, example)?;
         let names = keys.each_ref().map(|key| key.name);
         let mut fields = [const { None }; N];
         let mut meant = Vec::new();
@@ -129,33 +129,35 @@ impl<'a> TableReader<'a> {
                 Some(index) => fields[index] = Some(field),
                 None => {
                     let hint = hints.iter().find(|(keys, _)| keys.contains(&field.key));
-                    self.unknown(&field, what, &names, hint.copied());
+                    self.report_unknown_key(&field, what, &names, hint.copied());
                     meant.extend(nearest(field.key, names).filter(|_| hint.is_none()));
                 }
             }
         }
         for (key, field) in keys.iter().zip(&fields) {
-            let there = |name: &str| {
+            let has_key = |name: &str| {
                 let mut all = names.iter().zip(&fields);
                 // A mistyped key is reported once, as unknown and not also as missing.
                 meant.contains(&name) || all.any(|(known, field)| *known == name && field.is_some())
             };
             let help = match key.presence {
-                Presence::Always => format!("add `{}`", key.example),
-                Presence::Without(other, _) if there(other) => continue,
-                Presence::Without(_, instead) => format!("add `{}`, or {instead}", key.example),
-                Presence::Never => continue,
+                Presence::Required => format!("add `{}`", key.example),
+                Presence::RequiredUnless(other, _) if has_key(other) => continue,
+                Presence::RequiredUnless(_, alternative) => {
+                    format!("add `{}`, or {alternative}", key.example)
+                }
+                Presence::Optional => continue,
             };
             // A line with a syntax error may contain the missing key, so nothing is reported then.
-            if field.is_none() && !there(key.name) && self.errors.is_empty() {
+            if field.is_none() && !has_key(key.name) && self.errors.is_empty() {
                 let title = format!("{what} has no `{}`", key.name);
-                self.refuse(&entry.key_origin, title, "", help);
+                self.report_error(&entry.key_origin, title, "", help);
             }
         }
         Some(fields)
     }
 
-    pub(crate) fn unknown(
+    pub(crate) fn report_unknown_key(
         &mut self,
         entry: &Entry<'_>,
         what: &str,
@@ -173,10 +175,10 @@ impl<'a> TableReader<'a> {
                 }
             },
         };
-        self.refuse(&entry.key_origin, title, "", help);
+        self.report_error(&entry.key_origin, title, "", help);
     }
 
-    pub(crate) fn wrong_type(
+    pub(crate) fn report_wrong_type(
         &mut self,
         field: &Entry<'_>,
         what: &str,
@@ -186,7 +188,7 @@ impl<'a> TableReader<'a> {
         let (key, is) = (display_key(field.key), with_article(field.value));
         let title = format!("`{key}` of {what} is {is}");
         let (label, help) = (format!("expected {expected}"), format!("write `{example}`"));
-        self.refuse(&field.value_origin, title, label, help);
+        self.report_error(&field.value_origin, title, label, help);
     }
 }
 
@@ -200,28 +202,28 @@ pub(crate) struct Key {
 /// When a key is required.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Presence {
-    Always,
+    Required,
     /// Required unless the table has this other key. The second text says what to add if both are missing.
-    Without(&'static str, &'static str),
-    Never,
+    RequiredUnless(&'static str, &'static str),
+    Optional,
 }
 
 pub(crate) const fn required(name: &'static str, example: &'static str) -> Key {
-    key(name, Presence::Always, example)
+    key(name, Presence::Required, example)
 }
 
-/// A key that is required unless the table has the key `other`; `instead` describes how to write that one.
+/// A key that is required unless the table has the key `other`; `alternative` describes how to write that one.
 pub(crate) const fn required_without(
     other: &'static str,
-    instead: &'static str,
+    alternative: &'static str,
     name: &'static str,
     example: &'static str,
 ) -> Key {
-    key(name, Presence::Without(other, instead), example)
+    key(name, Presence::RequiredUnless(other, alternative), example)
 }
 
 pub(crate) const fn optional(name: &'static str, example: &'static str) -> Key {
-    key(name, Presence::Never, example)
+    key(name, Presence::Optional, example)
 }
 
 const fn key(name: &'static str, presence: Presence, example: &'static str) -> Key {
@@ -233,7 +235,7 @@ const fn key(name: &'static str, presence: Presence, example: &'static str) -> K
 }
 
 /// The longest text that is passed to a parser, in bytes. Every newtype has a much lower limit.
-const MAX_TEXT: usize = 1000;
+const MAX_TEXT_BYTES: usize = 1000;
 /// Unknown keys that authors are likely to try, such as tables of another file, with the help text for them.
 pub(crate) type Hint = (&'static [&'static str], &'static str);
 

@@ -51,7 +51,7 @@ fn errors(file: File) -> String {
 
 /// The mistakes of a site with a good network and a good host, in which one text is replaced.
 #[track_caller]
-fn with(good: &str, bad: &str) -> String {
+fn errors_after_edit(good: &str, bad: &str) -> String {
     let text = format!("{NETWORKS}{HOST}");
     assert!(text.contains(good), "{good}");
     errors(site(text.replace(good, bad)))
@@ -61,7 +61,7 @@ fn with(good: &str, bad: &str) -> String {
 fn a_network_has_ranges_at_other_places() {
     let routed = |ranges: &str| {
         let gateway = "gateway = \"10.0.1.1\"\n";
-        with(gateway, &format!("{gateway}routed = {ranges}\n"))
+        errors_after_edit(gateway, &format!("{gateway}routed = {ranges}\n"))
     };
     assert_snapshot!(routed("{ munich = \"10.8.1.1/24\" }"), @"
     `10.8.1.1/24` is not a network: it is an address in the network `10.8.1.0/24`; write that
@@ -118,7 +118,7 @@ fn mistakes_in_the_keys_of_a_rented_server_say_what_to_type() {
 
 #[test]
 fn the_whole_internet_is_no_network() {
-    assert_snapshot!(with("10.0.1.0/24", "0.0.0.0/0"), @r#"
+    assert_snapshot!(errors_after_edit("10.0.1.0/24", "0.0.0.0/0"), @r#"
     network data cannot be the whole internet
     spec/minimal.toml:2:8
     help: write the range that the hosts share, such as `10.0.1.0/24`; add further ranges with `routed`, and give a host its public address with `public = "203.0.113.7"`
@@ -241,17 +241,17 @@ fn without_files_there_are_no_images() {
 
 #[test]
 fn wrong_types() {
-    assert_snapshot!(with("= 4", "= \"4\""), @"
+    assert_snapshot!(errors_after_edit("= 4", "= \"4\""), @"
     `cores` of host node-1 is a string
     spec/minimal.toml:6:9 expected a whole number
     help: write `cores = 4`
     ");
-    assert_snapshot!(with("\"16GiB\"", "16"), @r#"
+    assert_snapshot!(errors_after_edit("\"16GiB\"", "16"), @r#"
     `memory` of host node-1 is a whole number
     spec/minimal.toml:7:10 expected a string
     help: write `memory = "16GiB"`
     "#);
-    assert_snapshot!(with("{ data = \"10.0.1.11\" }", "[\"10.0.1.11\"]"), @r#"
+    assert_snapshot!(errors_after_edit("{ data = \"10.0.1.11\" }", "[\"10.0.1.11\"]"), @r#"
     `addresses` is an array
     spec/minimal.toml:5:13 expected a table
     help: write `addresses = { data = "10.0.1.11" }`
@@ -274,37 +274,37 @@ fn wrong_types() {
 
 #[test]
 fn bad_values() {
-    assert_snapshot!(with("10.0.1.0/24", "10.0.1.7/24"), @"
+    assert_snapshot!(errors_after_edit("10.0.1.0/24", "10.0.1.7/24"), @"
     `10.0.1.7/24` is not a network: it is an address in the network `10.0.1.0/24`; write that
     spec/minimal.toml:2:8 `cidr` of network data
     ");
-    assert_snapshot!(with("10.0.1.1\"", "10.0.1\""), @"
+    assert_snapshot!(errors_after_edit("10.0.1.1\"", "10.0.1\""), @"
     `10.0.1` is not an address: an IPv4 address is four numbers from 0 to 255 without leading zeros, as in `10.0.1.10`
     spec/minimal.toml:3:11 `gateway` of network data
     ");
-    assert_snapshot!(with("10.0.1.11", "10.0.1.256"), @"
+    assert_snapshot!(errors_after_edit("10.0.1.11", "10.0.1.256"), @"
     `10.0.1.256` is not an address: an IPv4 address is four numbers from 0 to 255 without leading zeros, as in `10.0.1.10`
     spec/minimal.toml:5:22 `data` of host node-1
     ");
-    assert_snapshot!(with("16GiB", "16G"), @"
+    assert_snapshot!(errors_after_edit("16GiB", "16G"), @"
     `16G` is not a size: `G` is not one of its units; write one of `TiB`, `TB`, `GiB`, `GB`, `MiB`, `MB`, `KiB`, `kB`, `B`, as in `512MiB`
     spec/minimal.toml:7:10 `memory` of host node-1
     ");
-    assert_snapshot!(with("= 4", "= 0"), @"
+    assert_snapshot!(errors_after_edit("= 4", "= 0"), @"
     host node-1 cannot have 0 cores
     spec/minimal.toml:6:9
     help: write a number of at least 1, as in `cores = 4`
     ");
-    assert_snapshot!(with("= 4", "= -99999999999999999999"), @"
+    assert_snapshot!(errors_after_edit("= 4", "= -99999999999999999999"), @"
     host node-1 cannot have -99999999999999999999 cores
     spec/minimal.toml:6:9
     help: write a number of at least 1, as in `cores = 4`
     ");
-    assert_snapshot!(with("hosts.node-1", "hosts.Node_1"), @"
+    assert_snapshot!(errors_after_edit("hosts.node-1", "hosts.Node_1"), @"
     `Node_1` is not a host name: `N` is not allowed; write lower-case letters, digits and `-`, as in `node-1`
     spec/minimal.toml:4:8
     ");
-    assert_snapshot!(with("hosts.node-1", "hosts.\"\\u001b[31m\""), @r#"
+    assert_snapshot!(errors_after_edit("hosts.node-1", "hosts.\"\\u001b[31m\""), @r#"
     `\u{1b}[31m` is not a host name: `\u{1b}` is not allowed; write lower-case letters, digits and `-`, as in `node-1`
     spec/minimal.toml:4:8
     "#);
@@ -316,17 +316,17 @@ fn bad_values() {
 
 #[test]
 fn unknown_keys() {
-    assert_snapshot!(with("memory", "memroy"), @"
+    assert_snapshot!(errors_after_edit("memory", "memroy"), @"
     `memroy` is not a key of host node-1
     spec/minimal.toml:7:1
     help: did you mean `memory`?
     ");
-    assert_snapshot!(with("cores = 4", "cores = 4\ncolour = \"red\""), @"
+    assert_snapshot!(errors_after_edit("cores = 4", "cores = 4\ncolour = \"red\""), @"
     `colour` is not a key of host node-1
     spec/minimal.toml:7:1
     help: write one of `addresses`, `instance`, `cores`, `memory`, `disk`, `disk_kind`, `zone`, `public`, `public_ipv6`, `public_nat`, `ssh_address`, `ssh_user`, `ssh_port`, `open_ports`
     ");
-    assert_snapshot!(with("[hosts.node-1]", "[host.node-1]"), @"
+    assert_snapshot!(errors_after_edit("[hosts.node-1]", "[host.node-1]"), @"
     `host` is not a key of a site
     spec/minimal.toml:4:2
     help: did you mean `hosts`?
@@ -366,57 +366,58 @@ fn the_format_that_the_docs_show_is_read() {
     let lines = shown.lines().map(|line| line.trim_start_matches("//!"));
     let text: Vec<&str> = lines.collect();
     let files = [site(text.join("\n"))];
-    let code = compile(&files).unwrap_or_else(|report| panic!("{}", draw(&files, &report)));
+    let code =
+        compile(&files).unwrap_or_else(|report| panic!("{}", render_errors(&files, &report)));
     assert!(code.contains("pub const DB_1"), "{code}");
 }
 
 #[test]
 fn instance_types() {
     let size = "cores = 4\nmemory = \"16GiB\"\n";
-    assert_snapshot!(with(size, "instance = \"ecs.r7.xlrage\"\n"), @"
+    assert_snapshot!(errors_after_edit(size, "instance = \"ecs.r7.xlrage\"\n"), @"
     `ecs.r7.xlrage` is not a known instance type
     spec/minimal.toml:6:12
     help: did you mean `ecs.r7.xlarge`? for another type, write its `cores` and `memory`
     ");
-    assert_snapshot!(with(size, "instance = \"Standard_D4s_v5\"\n"), @"
+    assert_snapshot!(errors_after_edit(size, "instance = \"Standard_D4s_v5\"\n"), @"
     `Standard_D4s_v5` is not a known instance type
     spec/minimal.toml:6:12
     help: write its `cores` and `memory` instead
     ");
-    assert_snapshot!(with(size, "instance = \"m7g.xlarge\"\n"), @"
+    assert_snapshot!(errors_after_edit(size, "instance = \"m7g.xlarge\"\n"), @"
     `m7g.xlarge` is not a known instance type
     spec/minimal.toml:6:12
     help: write its `cores` and `memory` instead
     ");
-    assert_snapshot!(with(size, "instance = 4\n"), @r#"
+    assert_snapshot!(errors_after_edit(size, "instance = 4\n"), @r#"
     `instance` of host node-1 is a whole number
     spec/minimal.toml:6:12 expected a string
     help: write `instance = "ecs.r7.xlarge"`
     "#);
-    assert_snapshot!(with(size, "instnace = \"ecs.r7.xlarge\"\n"), @"
+    assert_snapshot!(errors_after_edit(size, "instnace = \"ecs.r7.xlarge\"\n"), @"
     `instnace` is not a key of host node-1
     spec/minimal.toml:6:1
     help: did you mean `instance`?
     ");
-    assert_snapshot!(with("cores = 4", "cores = 4\ninstance = \"ecs.r7.xlarge\""), @"
+    assert_snapshot!(errors_after_edit("cores = 4", "cores = 4\ninstance = \"ecs.r7.xlarge\""), @"
     the size of host node-1 is given twice
     spec/minimal.toml:6:1
     spec/minimal.toml:8:1
     see spec/minimal.toml:7:12 has 4 cores and 32GiB
     help: remove either `cores` and `memory`, or `instance`
     ");
-    assert_snapshot!(with("memory = \"16GiB\"", "instance = \"ecs.r7.xlarge\""), @"
+    assert_snapshot!(errors_after_edit("memory = \"16GiB\"", "instance = \"ecs.r7.xlarge\""), @"
     the size of host node-1 is given twice
     spec/minimal.toml:6:1
     see spec/minimal.toml:7:12 has 4 cores and 32GiB
     help: remove either `cores` and `memory`, or `instance`
     ");
-    assert_snapshot!(with("cores = 4\n", ""), @r#"
+    assert_snapshot!(errors_after_edit("cores = 4\n", ""), @r#"
     host node-1 has no `cores`
     spec/minimal.toml:4:8
     help: add `cores = 4`, or `instance = "ecs.r7.xlarge"` in place of `cores` and `memory`
     "#);
-    assert_snapshot!(with("disk = \"100GiB\"", "disk = \"100GiB\"\ndisk_kind = \"cloud\""), @"
+    assert_snapshot!(errors_after_edit("disk = \"100GiB\"", "disk = \"100GiB\"\ndisk_kind = \"cloud\""), @"
     `cloud` is not a kind of disk: write one of `ssd`, `nvme`, `hdd`, `network`
     spec/minimal.toml:9:13 `disk_kind` of host node-1
     ");
@@ -537,12 +538,12 @@ fn bad_files_of_rules() {
 
 #[test]
 fn an_undeclared_network() {
-    assert_snapshot!(with("{ data =", "{ dta ="), @"
+    assert_snapshot!(errors_after_edit("{ data =", "{ dta ="), @"
     host node-1 has an address on network dta, which is not declared
     spec/minimal.toml:5:15
     help: write `data`, or declare `[networks.dta]`
     ");
-    assert_snapshot!(with("{ data =", "{ storage ="), @"
+    assert_snapshot!(errors_after_edit("{ data =", "{ storage ="), @"
     host node-1 has an address on network storage, which is not declared
     spec/minimal.toml:5:15
     help: declare `[networks.storage]` with its `cidr`
@@ -551,7 +552,7 @@ fn an_undeclared_network() {
 
 #[test]
 fn a_host_called_all() {
-    assert_snapshot!(with("hosts.node-1", "hosts.all"), @"
+    assert_snapshot!(errors_after_edit("hosts.node-1", "hosts.all"), @"
     a host cannot be called `all`
     spec/minimal.toml:4:8 `hosts::ALL` is the list of all hosts
     help: write another name, such as `node-1`
@@ -560,7 +561,7 @@ fn a_host_called_all() {
 
 #[test]
 fn broken_form() {
-    assert_snapshot!(with("cores = 4", "cores = 4\ncores = 5"), @"
+    assert_snapshot!(errors_after_edit("cores = 4", "cores = 4\ncores = 5"), @"
     `cores` is defined twice
     spec/minimal.toml:7:1 again
     see spec/minimal.toml:6:1 first here
@@ -573,16 +574,16 @@ fn broken_form() {
     see spec/minimal.toml:4:1 first here
     help: delete one of them, or give it another name
     ");
-    assert_snapshot!(with("cores = 4", "cores =\u{a0}4"), @"
+    assert_snapshot!(errors_after_edit("cores = 4", "cores =\u{a0}4"), @"
     this is not an ordinary space: it was probably pasted from a web page
     spec/minimal.toml:6:8
     help: type a space in its place
     ");
-    assert_snapshot!(with("cores = 4", "cores 4"), @"
+    assert_snapshot!(errors_after_edit("cores = 4", "cores 4"), @"
     key with no value, expected `=`
     spec/minimal.toml:6:7
     ");
-    assert_snapshot!(with("\"16GiB\"", "\"16GiB"), @r#"
+    assert_snapshot!(errors_after_edit("\"16GiB\"", "\"16GiB"), @r#"
     invalid basic string, expected `"`
     spec/minimal.toml:7:16
     "#);
@@ -608,7 +609,7 @@ fn every_mistake_of_every_file_is_told_at_once() {
         file("spec/loop.toml", ""),
         file("spec/My Site.toml", ""),
     ];
-    assert_snapshot!(draw(&files, &compile(&files).unwrap_err()), @r#"
+    assert_snapshot!(render_errors(&files, &compile(&files).unwrap_err()), @r#"
     error: `spec/My Site.toml` is not a valid site name: `My Site` is not a name: `M` is not allowed; write lower-case letters, digits and `-`, as in `redis`
      |
      = help: rename the file, for example to `spec/minimal.toml`
@@ -655,13 +656,13 @@ fn every_mistake_of_every_file_is_told_at_once() {
 
 #[test]
 fn a_file_that_is_not_utf_8_or_too_long_is_refused() {
-    let drawn = |file: File| {
+    let rendered = |file: File| {
         let files = [file];
-        draw(&files, &compile(&files).unwrap_err())
+        render_errors(&files, &compile(&files).unwrap_err())
     };
     let mut bytes = NETWORKS.as_bytes().to_vec();
     bytes.extend(b"# gr\xc3\xb6\xff\n");
-    assert_snapshot!(drawn(site(bytes)), @"
+    assert_snapshot!(rendered(site(bytes)), @"
     error: `spec/minimal.toml` is not UTF-8
      --> spec/minimal.toml:4:6
       |
@@ -670,7 +671,7 @@ fn a_file_that_is_not_utf_8_or_too_long_is_refused() {
       |
       = help: save the file as UTF-8
     ");
-    assert_snapshot!(drawn(site(vec![b'['; MAX_BYTES + 1])), @"
+    assert_snapshot!(rendered(site(vec![b'['; MAX_BYTES + 1])), @"
     error: `spec/minimal.toml` has more than 1048576 bytes
     --> spec/minimal.toml:1:1
      = help: split the file, or move other content out of `spec/`
@@ -686,13 +687,13 @@ fn hostile_files_do_not_hang_the_parser() {
         let bytes = text.repeat(MAX_BYTES / text.len());
         let files = [site(bytes)];
         let report = compile(&files).unwrap_err();
-        let drawn = draw(&files, &report);
+        let rendered = render_errors(&files, &report);
         assert!(
             (1..=22).contains(&report.errors()),
             "{text:?}: {}",
             report.errors()
         );
-        assert!(drawn.len() < 20_000, "{text:?}: {}", drawn.len());
+        assert!(rendered.len() < 20_000, "{text:?}: {}", rendered.len());
     }
 }
 
@@ -707,16 +708,16 @@ fn a_long_file_of_bad_values_is_told_in_full() {
     )];
     let report = compile(&files).unwrap_err();
     assert_eq!(report.errors(), 10_000);
-    assert!(draw(&files, &report).contains("10001 | a9999 = 9999"));
+    assert!(render_errors(&files, &report).contains("10001 | a9999 = 9999"));
 }
 
 #[test]
 fn a_site_gets_the_python_packages_of_the_team() {
     let files = [
-        (crate::REQUIREMENTS, "patroni==4.1.6"),
+        (crate::REQUIREMENTS_FILE, "patroni==4.1.6"),
         ("spec/site.toml", ""),
     ];
-    assert_eq!(crate::role(crate::REQUIREMENTS), crate::FileRole::Data);
+    assert_eq!(crate::role(crate::REQUIREMENTS_FILE), crate::FileRole::Data);
     let files = files.map(|(path, text)| crate::File {
         path: path.to_owned(),
         bytes: text.into(),

@@ -11,10 +11,10 @@ use crate::error::check_max_length;
 use crate::{Literal, LiteralError, Port};
 
 /// The registry for images without one in their name.
-pub(crate) const HUB: &str = "docker.io";
+pub(crate) const DOCKER_HUB: &str = "docker.io";
 
 /// The old name of that registry, which clients still accept.
-pub(crate) const HUB_ONCE: &str = "index.docker.io";
+pub(crate) const LEGACY_DOCKER_HUB: &str = "index.docker.io";
 
 /// The longest repository that clients of the OCI distribution specification accept, including the registry, in
 /// characters.
@@ -58,10 +58,10 @@ impl Image {
     #[must_use]
     pub fn location(&self) -> (&str, String) {
         match split_registry(&self.repository) {
-            (None | Some(HUB | HUB_ONCE), path) if !path.contains('/') => {
-                (HUB, format!("library/{path}"))
+            (None | Some(DOCKER_HUB | LEGACY_DOCKER_HUB), path) if !path.contains('/') => {
+                (DOCKER_HUB, format!("library/{path}"))
             }
-            (None | Some(HUB | HUB_ONCE), path) => (HUB, path.to_string()),
+            (None | Some(DOCKER_HUB | LEGACY_DOCKER_HUB), path) => (DOCKER_HUB, path.to_string()),
             (Some(registry), path) => (registry, path.to_string()),
         }
     }

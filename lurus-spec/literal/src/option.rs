@@ -33,7 +33,7 @@ impl OptionCost {
 
     /// The word in the attribute: `cost = "data-danger"`.
     #[must_use]
-    pub fn word(self) -> &'static str {
+    pub fn keyword(self) -> &'static str {
         match self {
             Self::Nothing => "nothing",
             Self::Reload => "reload",
@@ -78,7 +78,7 @@ impl TargetFeature {
 
     /// The word in the attribute: `needs = "hosts"`.
     #[must_use]
-    pub fn word(self) -> &'static str {
+    pub fn keyword(self) -> &'static str {
         match self {
             Self::Hosts => "hosts",
             Self::Placement => "placement",

@@ -23,7 +23,7 @@ impl Port {
     pub fn new(number: u16) -> Result<Self, LiteralError> {
         NonZeroU16::new(number)
             .map(Self)
-            .ok_or_else(|| refuse(number))
+            .ok_or_else(|| invalid_port_error(number))
     }
 
     /// The port with this number, for constants.
@@ -49,7 +49,7 @@ impl Port {
         self.0
             .checked_add(by)
             .map(Self)
-            .ok_or_else(|| refuse(u32::from(self.get()) + u32::from(by)))
+            .ok_or_else(|| invalid_port_error(u32::from(self.get()) + u32::from(by)))
     }
 }
 
@@ -61,7 +61,7 @@ impl FromStr for Port {
         let is_canonical = text.bytes().all(|byte| byte.is_ascii_digit()) && !text.starts_with('0');
         match text.parse() {
             Ok(number) if is_canonical => Ok(Self(number)),
-            Ok(_) | Err(_) => Err(refuse(text)),
+            Ok(_) | Err(_) => Err(invalid_port_error(text)),
         }
     }
 }
@@ -80,7 +80,7 @@ impl From<u16> for Input<Port> {
     }
 }
 
-fn refuse(input: impl fmt::Display) -> LiteralError {
+fn invalid_port_error(input: impl fmt::Display) -> LiteralError {
     LiteralError::not_a(
         "a port",
         &input.to_string(),

@@ -43,10 +43,10 @@ pub(crate) fn parse(text: &str, units: &[Unit], example: &str) -> Result<u64, St
         // `10 GiB` and `10gib`; but `1M` may be a minute or a month.
         let typed = symbol.trim();
         let mut known_symbols = units.iter().map(|(known, _)| *known);
-        let meant = known_symbols
+        let suggestion = known_symbols
             .find(|known| *known == typed || typed.len() > 2 && known.eq_ignore_ascii_case(typed));
-        if let Some(meant) = meant {
-            return Err(format!("write `{number}{meant}`"));
+        if let Some(suggestion) = suggestion {
+            return Err(format!("write `{number}{suggestion}`"));
         }
         let symbol = symbol.escape_debug();
         return Err(format!(

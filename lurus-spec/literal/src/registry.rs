@@ -4,7 +4,7 @@
 use alloc::format;
 use alloc::string::String;
 
-use crate::image::{HUB_ONCE, check_registry, is_path_part, split_registry};
+use crate::image::{LEGACY_DOCKER_HUB, check_registry, is_path_part, split_registry};
 use crate::{LiteralError, literal};
 
 literal! {
@@ -43,7 +43,7 @@ fn check_registry_name(text: &str) -> Result<(), LiteralError> {
     if text.contains('/') {
         return refuse("leave out what follows the host, as in `quay.io`");
     }
-    if text == HUB_ONCE {
+    if text == LEGACY_DOCKER_HUB {
         return refuse("write its current name, `docker.io`");
     }
     check_host(text).map_err(|why| LiteralError::not_a("a registry", text, why))

@@ -15,7 +15,7 @@ use std::collections::btree_set;
 use std::fmt;
 
 pub use lines::Lines;
-pub use render::{Style, render, render_one, underline};
+pub use render::{Style, render, render_one, underline_range};
 pub use sources::{Line, Sources};
 pub use suggest::nearest;
 
@@ -199,7 +199,7 @@ impl Diagnostic {
 
 impl Ord for Diagnostic {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        fn key(finding: &Diagnostic) -> impl Ord {
+        fn sort_key(finding: &Diagnostic) -> impl Ord {
             let Diagnostic {
                 code,
                 severity,
@@ -221,7 +221,7 @@ impl Ord for Diagnostic {
                 is_redacted,
             )
         }
-        key(self).cmp(&key(other))
+        sort_key(self).cmp(&sort_key(other))
     }
 }
 

@@ -39,7 +39,7 @@ pub enum Style {
 const MAX_LABEL_DISTANCE: u32 = 3;
 
 /// The longest line that is shown, in bytes. Longer lines were not written by hand.
-const MAX_LINE: usize = 10_000;
+const MAX_LINE_BYTES: usize = 10_000;
 
 /// Prints one finding, without a newline at its end.
 pub fn render_one(finding: &Diagnostic, sources: &mut Sources<'_>, style: Style) -> String {
@@ -52,10 +52,10 @@ pub fn render_one(finding: &Diagnostic, sources: &mut Sources<'_>, style: Style)
         title = title.id(code.as_str());
     }
     let mut group = Group::with_title(title);
-    for piece in pieces(&finding.labels) {
+    for label_group in group_labels(&finding.labels) {
         group = group.elements(match finding.is_redacted {
-            true => bare(&piece),
-            false => draw(&piece, sources),
+            true => bare(&label_group),
+            false => render_group(&label_group, sources),
         });
     }
     for note in &finding.notes {
@@ -76,25 +76,28 @@ pub fn render_one(finding: &Diagnostic, sources: &mut Sources<'_>, style: Style)
 }
 
 /// Groups labels that are near each other in one file. The group with the place of the finding comes first.
-fn pieces(labels: &[Label]) -> Vec<Vec<&Label>> {
+fn group_labels(labels: &[Label]) -> Vec<Vec<&Label>> {
     let mut order: Vec<&Label> = labels.iter().collect();
     order.sort_by_key(|label| label.kind);
-    let mut pieces: Vec<Vec<&Label>> = Vec::new();
+    let mut label_groups: Vec<Vec<&Label>> = Vec::new();
     for label in order {
-        let near = |other: &&Label| {
+        let is_near = |other: &&Label| {
             other.origin.file == label.origin.file
                 && other.origin.line.abs_diff(label.origin.line) <= MAX_LABEL_DISTANCE
         };
-        match pieces.iter_mut().find(|piece| piece.iter().any(near)) {
-            Some(piece) => piece.push(label),
-            None => pieces.push(vec![label]),
+        match label_groups
+            .iter_mut()
+            .find(|label_group| label_group.iter().any(is_near))
+        {
+            Some(label_group) => label_group.push(label),
+            None => label_groups.push(vec![label]),
         }
     }
-    pieces
+    label_groups
 }
 
 /// Prints one group as source lines with underlines, or as places only if the source is missing.
-fn draw<'a>(labels: &[&'a Label], sources: &mut Sources<'_>) -> Vec<Element<'a>> {
+fn render_group<'a>(labels: &[&'a Label], sources: &mut Sources<'_>) -> Vec<Element<'a>> {
     to_snippet(labels, sources).map_or_else(|| bare(labels), |snippet| vec![snippet.into()])
 }
 
@@ -107,7 +110,7 @@ fn to_snippet<'a>(
     let last = labels.iter().map(|label| label.origin.line).max()?;
     // Passes on only the lines of the group, so that the cost does not grow with the file.
     let lines = sources.lines(file, first, last)?;
-    if lines.iter().any(|line| line.text.len() > MAX_LINE) {
+    if lines.iter().any(|line| line.text.len() > MAX_LINE_BYTES) {
         return None;
     }
     let mut text = String::new();
@@ -121,7 +124,7 @@ fn to_snippet<'a>(
         .iter()
         .map(|label| {
             let index = usize::try_from(label.origin.line - first).unwrap_or(0);
-            let Range { start, end } = underline(lines[index].text, &label.origin);
+            let Range { start, end } = underline_range(lines[index].text, &label.origin);
             let kind = match label.kind {
                 LabelKind::Primary => AnnotationKind::Primary,
                 LabelKind::Secondary => AnnotationKind::Context,
@@ -155,7 +158,7 @@ fn bare<'a>(labels: &[&'a Label]) -> Vec<Element<'a>> {
 
 /// The bytes of `line` to underline: the token that starts at the column of `origin`. It has at least one character,
 /// unless the line ends before.
-pub fn underline(line: &str, origin: &Origin) -> Range<usize> {
+pub fn underline_range(line: &str, origin: &Origin) -> Range<usize> {
     let column = usize::try_from(origin.column.saturating_sub(1)).unwrap_or(usize::MAX);
     let start = line
         .char_indices()
@@ -163,11 +166,11 @@ pub fn underline(line: &str, origin: &Origin) -> Range<usize> {
         .map_or(line.len(), |(index, _)| index);
     let rest = &line[start..];
     let length = if origin.file.ends_with(".toml") {
-        toml_token(rest)
+        toml_token_len(rest)
     } else if origin.file.ends_with(".yml") {
-        yaml_token(rest)
+        yaml_token_len(rest)
     } else {
-        rust_token(rest)
+        rust_token_len(rest)
     };
     let min = rest.chars().next().map_or(0, char::len_utf8);
     start..start + length.max(min)
@@ -175,13 +178,13 @@ pub fn underline(line: &str, origin: &Origin) -> Range<usize> {
 
 /// The length of the Rust token at the start of `text`: a path (`Patroni::new`), a macro's name with its `!`, a
 /// string, or a number.
-fn rust_token(text: &str) -> usize {
+fn rust_token_len(text: &str) -> usize {
     let word = |text: &str| {
         text.find(|c: char| !(c.is_alphanumeric() || c == '_'))
             .unwrap_or(text.len())
     };
     if text.starts_with('"') {
-        return quoted(text, '"');
+        return quoted_len(text, '"');
     }
     let mut length = word(text);
     while length > 0 && text[length..].starts_with("::") && word(&text[length + 2..]) > 0 {
@@ -194,10 +197,10 @@ fn rust_token(text: &str) -> usize {
 }
 
 /// The length of the TOML key or value at the start of `text`: a string, an array, an inline table or a word.
-fn toml_token(text: &str) -> usize {
+fn toml_token_len(text: &str) -> usize {
     match text.chars().next() {
-        Some(quote @ ('"' | '\'')) => quoted(text, quote),
-        Some('[' | '{') => bracketed(text),
+        Some(quote @ ('"' | '\'')) => quoted_len(text, quote),
+        Some('[' | '{') => bracketed_len(text),
         Some(first) => {
             // A number or a date can contain characters that would end a key.
             let marks = if first.is_ascii_digit() || "+-".contains(first) {
@@ -214,9 +217,9 @@ fn toml_token(text: &str) -> usize {
 
 /// The length of the YAML or PromQL word at the start of `text`: a quoted string, a key without its colon, or a series
 /// including its colons.
-fn yaml_token(text: &str) -> usize {
+fn yaml_token_len(text: &str) -> usize {
     if let Some(quote @ ('"' | '\'')) = text.chars().next() {
-        return quoted(text, quote);
+        return quoted_len(text, quote);
     }
     let end = text
         .find(|c: char| !(c.is_alphanumeric() || matches!(c, '_' | ':')))
@@ -226,7 +229,7 @@ fn yaml_token(text: &str) -> usize {
 
 /// The length of the string at the start of `text`, including its quotes. If it continues on the next line, it counts
 /// up to the end of this one.
-fn quoted(text: &str, quote: char) -> usize {
+fn quoted_len(text: &str, quote: char) -> usize {
     let mut escaped = false;
     for (index, c) in text.char_indices().skip(1) {
         if escaped {
@@ -242,13 +245,13 @@ fn quoted(text: &str, quote: char) -> usize {
 
 /// The length of the array or table at the start of `text`. If it continues on the next line, it counts up to the end
 /// of this one.
-fn bracketed(text: &str) -> usize {
+fn bracketed_len(text: &str) -> usize {
     let mut depth = 0_usize;
     let mut index = 0;
     while let Some(c) = text[index..].chars().next() {
         match c {
             '"' | '\'' => {
-                index += quoted(&text[index..], c);
+                index += quoted_len(&text[index..], c);
                 continue;
             }
             '[' | '{' => depth += 1,

@@ -11,7 +11,7 @@ use super::lines::line_starts;
 /// The source texts for the findings of a report.
 pub struct Sources<'a> {
     load: &'a dyn Fn(&str) -> Option<String>,
-    known: BTreeMap<String, Option<Text>>,
+    cache: BTreeMap<String, Option<Text>>,
 }
 
 struct Text {
@@ -25,7 +25,7 @@ pub struct Line<'s> {
     /// The text of the line, without its line ending.
     pub text: &'s str,
     /// The byte position of the line in the file.
-    pub begin: usize,
+    pub start_offset: usize,
 }
 
 impl<'a> Sources<'a> {
@@ -33,21 +33,21 @@ impl<'a> Sources<'a> {
     pub fn new(ask: &'a dyn Fn(&str) -> Option<String>) -> Self {
         Self {
             load: ask,
-            known: BTreeMap::new(),
+            cache: BTreeMap::new(),
         }
     }
 
     /// The lines from `first` to `last`, both counted from 1 and inclusive. `None` if the file does not have these
     /// lines.
     pub fn lines(&mut self, file: &str, first: u32, last: u32) -> Option<Vec<Line<'_>>> {
-        if !self.known.contains_key(file) {
+        if !self.cache.contains_key(file) {
             let text = (self.load)(file).map(|text| Text {
                 line_starts: line_starts(&text),
                 text,
             });
-            self.known.insert(file.to_owned(), text);
+            self.cache.insert(file.to_owned(), text);
         }
-        let text = self.known.get(file)?.as_ref()?;
+        let text = self.cache.get(file)?.as_ref()?;
         (first..=last).map(|number| text.line(number)).collect()
     }
 }
@@ -55,7 +55,7 @@ impl<'a> Sources<'a> {
 impl fmt::Debug for Sources<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Sources")
-            .field("known", &self.known.keys())
+            .field("known", &self.cache.keys())
             .finish_non_exhaustive()
     }
 }
@@ -63,13 +63,13 @@ impl fmt::Debug for Sources<'_> {
 impl Text {
     fn line(&self, number: u32) -> Option<Line<'_>> {
         let index = usize::try_from(number).ok()?.checked_sub(1)?;
-        let begin = *self.line_starts.get(index)?;
+        let start_offset = *self.line_starts.get(index)?;
         let next = self.line_starts.get(index + 1);
         let end = next.map_or(self.text.len(), |next| next - 1);
-        let line = &self.text[begin..end];
+        let line = &self.text[start_offset..end];
         Some(Line {
             text: line.trim_suffix('\r'),
-            begin,
+            start_offset,
         })
     }
 }
@@ -84,7 +84,7 @@ mod tests {
     fn lines_know_where_they_begin() {
         let ask = |_: &str| Some("é\r\n\nlast".to_owned());
         let mut sources = Sources::new(&ask);
-        let line = |text, begin| Line { text, begin };
+        let line = |text, start_offset| Line { text, start_offset };
         assert_eq!(
             sources.lines("a", 1, 3),
             Some(vec![line("é", 0), line("", 4), line("last", 5)])

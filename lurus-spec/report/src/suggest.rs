@@ -8,18 +8,18 @@ const MAX_DISTANCE: usize = 5;
 /// The known word that `word` may have meant. At most a third of its letters (and at least one, and at most [`MAX_DISTANCE`]) may be
 /// wrong, missing, added or swapped with a neighbour. If several words are equally near, the first one wins.
 pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    let (length, is_plain, counts) = (word.len(), word.is_ascii(), counted(word));
-    let word = letters(word);
+    let (length, is_plain, counts) = (word.len(), word.is_ascii(), letter_counts(word));
+    let word = lowercase_letters(word);
     let mut allowed = (word.chars().count() / 3).clamp(1, MAX_DISTANCE);
     let mut best = None;
     for candidate in known {
         // Thousands of names are compared: their length and the letters in them rule out nearly all.
         let is_plain = is_plain && candidate.is_ascii();
         let is_as_long = candidate.len().abs_diff(length) <= allowed || !is_plain;
-        if !is_as_long || min_distance(&counts, &counted(candidate)) > allowed {
+        if !is_as_long || min_distance(&counts, &letter_counts(candidate)) > allowed {
             continue;
         }
-        let distance = strsim::osa_distance(&word, &letters(candidate));
+        let distance = strsim::osa_distance(&word, &lowercase_letters(candidate));
         if distance <= allowed {
             best = Some(candidate);
             let Some(nearer) = distance.checked_sub(1) else {
@@ -32,13 +32,13 @@ pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
 }
 
 /// The letters of a word, in lower case.
-fn letters(text: &str) -> String {
+fn lowercase_letters(text: &str) -> String {
     text.chars().flat_map(char::to_lowercase).collect()
 }
 
 /// Counts the letters of a word, in lower case. Letters that share a slot are counted together, and so are all that are not
 /// ASCII.
-fn counted(word: &str) -> [u8; 32] {
+fn letter_counts(word: &str) -> [u8; 32] {
     let mut counts = [0; 32];
     // The first byte of a letter is never below 0xC0, and the others are between that and 0x80.
     for byte in word.bytes().filter(|byte| !(0x80..0xC0).contains(byte)) {

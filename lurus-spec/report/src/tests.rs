@@ -234,7 +234,7 @@ fn control_characters_do_not_reach_the_terminal() {
 #[track_caller]
 fn check_underline(file: &'static str, line: &str, column: u32, expected: &str) {
     assert_eq!(
-        &line[underline(line, &Origin::at(file, 1, column))],
+        &line[underline_range(line, &Origin::at(file, 1, column))],
         expected
     );
 }

@@ -11,7 +11,7 @@ use crate::literal::Name;
 use crate::model::{Acceptance, Accepted};
 use crate::report::{Code, Diagnostic, Label, LabelKind, Origin, Report, Severity};
 
-pub(super) const KNOWN: Rule = Rule {
+pub(super) const VALID_ACCEPTANCE_RULE: Rule = Rule {
     code: "L0112",
     ensures: "Ensure every accepted warning names an existing rule and gives a reason.",
     explain: r#"A warning that you cannot act on can be accepted on its component, or on the cluster if it concerns the
@@ -26,10 +26,10 @@ Errors cannot be accepted. An acceptance also covers later warnings with its cod
 
 Write the code as it appears in the warning, and the reason in a few words."#,
     source: "the meaning of `accept`",
-    check: Check::Described(known),
+    check: Check::Described(check_valid_acceptances),
 };
 
-pub(super) const IDLE: Rule = Rule {
+pub(super) const UNUSED_ACCEPTANCE_RULE: Rule = Rule {
     code: "L0113",
     ensures: "Ensure every accepted warning still occurs.",
     explain: r#"`.accept("L0511", "…")` accepts a warning that no longer occurs: its cause is gone, or it now concerns another
@@ -38,11 +38,11 @@ component. If the line stays, it hides the next warning of this kind, for which 
 Remove the line. If one function describes several clusters, the line may stay as long as one of them has the warning.
 Only `cargo xtask check` reports this, and fails for it only with `--deny-warnings`."#,
     source: "the meaning of `accept`; rustc's lint `unfulfilled_lint_expectations` does this for rustc's own warnings",
-    check: Check::Accepted(idle),
+    check: Check::Accepted(check_unused_acceptances),
 };
 
 /// Removes the warnings that the description accepts from a report. Errors stay, with a label that they cannot be accepted.
-pub(crate) fn accept(cluster: &Cluster, found: Report) -> (Report, Vec<Acceptance>) {
+pub(crate) fn remove_accepted(cluster: &Cluster, found: Report) -> (Report, Vec<Acceptance>) {
     if acceptances(cluster).next().is_none() {
         return (found, Vec::new());
     }
@@ -54,7 +54,7 @@ pub(crate) fn accept(cluster: &Cluster, found: Report) -> (Report, Vec<Acceptanc
             (of, Acceptance { accepted, warnings })
         })
         .collect();
-    let mut left = Report::new();
+    let mut remaining = Report::new();
     for mut finding in found {
         let code = finding.code.map_or("", Code::as_str);
         let mut about: Vec<_> = all
@@ -70,7 +70,7 @@ pub(crate) fn accept(cluster: &Cluster, found: Report) -> (Report, Vec<Acceptanc
         let is_accepted = accepting.contains(&None)
             || (!accepting.is_empty() && !owners.is_empty() && owners.iter().all(accepts));
         if !is_accepted {
-            left.push(finding);
+            remaining.push(finding);
             continue;
         }
         about.retain(|(of, _)| of.is_none_or(|of| owners.iter().any(|all| all.contains(of))));
@@ -85,12 +85,12 @@ pub(crate) fn accept(cluster: &Cluster, found: Report) -> (Report, Vec<Acceptanc
                     let origin = acceptance.accepted.origin.clone();
                     finding = finding.secondary(origin, "an error cannot be accepted");
                 }
-                left.push(finding);
+                remaining.push(finding);
             }
         }
     }
     let all = all.into_iter().map(|(_, acceptance)| acceptance);
-    (left, all.collect())
+    (remaining, all.collect())
 }
 
 /// The rules that a description brings with it: those of its components, and those of the team.
@@ -114,8 +114,8 @@ pub(crate) fn findings_by_component<'a>(
         let named = names.filter(|name| finding.title.contains(&format!("`{name}`")));
         let mut owners: Vec<&Name> = named.collect();
         if owners.is_empty() {
-            let here = finding.place().and_then(|place| places.0.get(place));
-            owners.extend(here.into_iter().flatten().copied());
+            let components_at_origin = finding.place().and_then(|place| places.0.get(place));
+            owners.extend(components_at_origin.into_iter().flatten().copied());
         }
         if owners.is_empty() {
             all.push((None, finding));
@@ -127,13 +127,13 @@ pub(crate) fn findings_by_component<'a>(
 
 /// Everything that a component or the cluster accepts.
 fn acceptances(cluster: &Cluster) -> impl Iterator<Item = (Option<&Name>, &Accepted)> {
-    let of_components = cluster.components.iter().flat_map(|component| {
+    let component_acceptances = cluster.components.iter().flat_map(|component| {
         let meta = component.meta();
         let accepted = meta.accepted.iter();
         accepted.map(|accepted| (Some(&meta.name.value), accepted))
     });
-    let of_cluster = cluster.accepted.iter().map(|accepted| (None, accepted));
-    of_cluster.chain(of_components)
+    let cluster_acceptances = cluster.accepted.iter().map(|accepted| (None, accepted));
+    cluster_acceptances.chain(component_acceptances)
 }
 
 /// The components that are described at each place.
@@ -174,21 +174,23 @@ impl<'a> ComponentsByOrigin<'a> {
     /// The components at the place of a label. A value with its own place, such as a route, comes after the setter that takes
     /// it. Components that one function describes share all their places; then the ones that the finding names are meant.
     fn owner(&self, finding: &Diagnostic, label: &Label) -> Option<BTreeSet<&'a Name>> {
-        let (place, here) = self.0.range(..=&label.origin).next_back()?;
+        let (place, components_at_origin) = self.0.range(..=&label.origin).next_back()?;
         if place.file != label.origin.file {
             return None;
         }
-        let mut named = here.clone();
-        named.retain(|name| is_named(name, &finding.title) || is_named(name, &label.text));
+        let mut named = components_at_origin.clone();
+        named.retain(|name| {
+            mentions_component(name, &finding.title) || mentions_component(name, &label.text)
+        });
         if named.is_empty() {
-            named.clone_from(here);
+            named.clone_from(components_at_origin);
         }
         Some(named)
     }
 }
 
 /// Whether a text names a component, or a group or a member that is named after it.
-fn is_named(name: &Name, text: &str) -> bool {
+fn mentions_component(name: &Name, text: &str) -> bool {
     let mut words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-');
     words.any(|word| {
         let rest = word.strip_prefix(name.as_str());
@@ -196,7 +198,7 @@ fn is_named(name: &Name, text: &str) -> bool {
     })
 }
 
-fn known(view: &View<'_>, report: &mut Report) {
+fn check_valid_acceptances(view: &View<'_>, report: &mut Report) {
     let rules = all_rules().into_iter().chain(custom_rules(view.cluster));
     let codes: BTreeSet<&str> = rules.map(|rule| rule.code).collect();
     for (of, accepted) in acceptances(view.cluster) {
@@ -204,7 +206,7 @@ fn known(view: &View<'_>, report: &mut Report) {
         if !codes.contains(code.as_str()) {
             let otherwise = "write the code that the warning shows in brackets, such as `L0511`";
             report.push(
-                KNOWN
+                VALID_ACCEPTANCE_RULE
                     .error(format!("rule `{code}` does not exist"))
                     .primary(origin.clone(), "this line accepts nothing")
                     .help(did_you_mean(code, codes.iter().copied(), otherwise)),
@@ -213,7 +215,7 @@ fn known(view: &View<'_>, report: &mut Report) {
         if accepted.reason.trim().is_empty() {
             let subject = of.map_or("the cluster".to_owned(), |name| format!("`{name}`"));
             report.push(
-                KNOWN
+                VALID_ACCEPTANCE_RULE
                     .error(format!("{subject} accepts {code} without a reason"))
                     .primary(origin.clone(), "the reason is empty")
                     .help("write in a few words why the warning is acceptable"),
@@ -222,18 +224,19 @@ fn known(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn idle(clusters: &[&[Acceptance]], report: &mut Report) {
+fn check_unused_acceptances(clusters: &[&[Acceptance]], report: &mut Report) {
     let all = || clusters.iter().copied().flatten();
     // One function may describe several clusters.
-    let of_use: BTreeSet<(&Origin, &str)> = all()
+    let used_acceptances: BTreeSet<(&Origin, &str)> = all()
         .filter(|acceptance| !acceptance.warnings.is_empty())
         .map(|Acceptance { accepted, .. }| (&accepted.origin, accepted.code.as_str()))
         .collect();
     for Acceptance { accepted, .. } in all() {
         let Accepted { code, origin, .. } = accepted;
-        if !of_use.contains(&(origin, code.as_str())) {
+        if !used_acceptances.contains(&(origin, code.as_str())) {
             report.push(
-                IDLE.warning(format!("{code} is accepted but no longer occurs"))
+                UNUSED_ACCEPTANCE_RULE
+                    .warning(format!("{code} is accepted but no longer occurs"))
                     .primary(origin.clone(), "this line accepts nothing")
                     .help("remove the line"),
             );

@@ -11,7 +11,7 @@ pub(crate) struct UnexpectedList<'a> {
     pub(crate) need: &'a Need,
     /// The group whose addresses it gets.
     pub(super) entry_point: EntryPoint<'a>,
-    pub(super) unserved: Vec<HostRef>,
+    pub(super) unserved_hosts: Vec<HostRef>,
     pub(super) nearest: EntryPoint<'a>,
 }
 
@@ -29,18 +29,18 @@ pub(crate) fn unexpected_lists<'a>(
         let is_list = connection_path.is_list();
         let ProxyChoice::Remote {
             entry_point,
-            unserved,
+            unserved_hosts,
             nearest,
         } = connection_path
         else {
             return None;
         };
         let is_unexpected =
-            is_list && expects_one(declarations, client, declaration, &need.endpoint);
+            is_list && expects_single_address(declarations, client, declaration, &need.endpoint);
         is_unexpected.then(|| UnexpectedList {
             need,
             entry_point,
-            unserved: Vec::from_iter(unserved),
+            unserved_hosts: Vec::from_iter(unserved_hosts),
             nearest,
         })
     });
@@ -49,7 +49,7 @@ pub(crate) fn unexpected_lists<'a>(
 
 /// A value is for a program that Lurus does not know. Other clients choose among the members themselves, unless a proxy is there
 /// to do that for them.
-fn expects_one(
+fn expects_single_address(
     declarations: &Declarations,
     client: &dyn Component,
     declaration: &Declaration,
@@ -58,16 +58,16 @@ fn expects_one(
     let mut values = client.values();
     values.retain(|value| value.endpoints().any(|endpoint| endpoint == wanted));
     if !values.is_empty() {
-        let mut addresses = values.iter().flat_map(|value| value.leads_to());
+        let mut addresses = values.iter().flat_map(|value| value.addressed_endpoints());
         return addresses.any(|endpoint| endpoint == wanted);
     }
     let has_routes = !client.http_role().sites.is_empty();
     let mut endpoints = declaration.endpoints.iter();
-    let balances = endpoints.any(|endpoint| endpoint.passes_on() == Some(wanted));
+    let balances = endpoints.any(|endpoint| endpoint.passthrough_backend() == Some(wanted));
     is_proxied(declarations, wanted) && !has_routes && !balances
 }
 
 pub(super) fn is_proxied(declarations: &Declarations, wanted: &EndpointRef) -> bool {
     let endpoint = declarations[&wanted.component].endpoint(&wanted.endpoint);
-    endpoint.is_some_and(|it| it.reach == Reach::Role || it.behind.is_some())
+    endpoint.is_some_and(|it| it.reach == Reach::Role || it.backend.is_some())
 }

@@ -3,14 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::check::{MAX_LISTED, smaller, sum};
-use crate::component::{Check, Group, Rule, Site, View, at_each, declaration_of, ticked};
+use crate::check::{MAX_LISTED, omitted_count_text, sum};
+use crate::component::{Check, Group, Rule, Site, View, backticked, declaration_of, label_origins};
 use crate::literal::{DiskKind, HostName, Name, Size};
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::{Host, HostRef};
 use crate::report::{Diagnostic, Origin, Report};
 
-pub(super) const MEMORY: Rule = Rule {
+pub(super) const MEMORY_RULE: Rule = Rule {
     code: "L0501",
     ensures: "Ensure the memory limits of a host's members, plus what the system itself needs, fit into its memory.",
     explain: r"A member may use its whole memory limit at any time: a database fills its buffers, or a store forks to
@@ -22,10 +22,10 @@ and at least 1 GiB. The backup and the restore test of a store take turns, so th
 Lower a limit with `.memory(…)` (the product then uses less), move a component to another host, or give the host more
 memory and write the new size in `spec/*.toml`.",
     source: "Linux, Documentation/mm: overcommit and the OOM killer; Kubernetes reserves memory on its nodes for the same reason",
-    check: Check::Described(memory),
+    check: Check::Described(check_memory),
 };
 
-pub(super) const SLOW_DISK: Rule = Rule {
+pub(super) const SLOW_DISK_RULE: Rule = Rule {
     code: "L0511",
     ensures: "Warn of spinning disks and network disks under programs that fsync every write.",
     explain: r#"etcd and PostgreSQL acknowledge a write only after their write-ahead log (WAL) is flushed to disk. On a
@@ -39,10 +39,10 @@ Place the component on hosts with `disk_kind = "nvme"` or `"ssd"`, or correct th
 `spec/*.toml`. A cloud disk that is sold with a guaranteed latency may be declared as `ssd`, even if it is attached over
 a network: it is enough that `fsync` always returns within a few milliseconds."#,
     source: "etcd, hardware recommendations: disks; PostgreSQL 16, reliability and the write-ahead log; etcd metric etcd_disk_wal_fsync_duration_seconds",
-    check: Check::Described(slow_disk),
+    check: Check::Described(check_slow_disk),
 };
 
-pub(super) const SHARED_DISK: Rule = Rule {
+pub(super) const SHARED_DISK_RULE: Rule = Rule {
     code: "L0514",
     ensures: "Warn of fsync-heavy components that share a disk whose kind is not declared.",
     explain: r#"etcd and PostgreSQL acknowledge a write only after it is flushed to disk (`fsync`). Flushes queue up:
@@ -53,14 +53,14 @@ primary loses its lease although it is healthy.
 Declare the disk with `disk_kind = "nvme"` or `"ssd"` for the host in `spec/*.toml`: then the components may share it.
 If it is neither, or if you do not know, place one of them on other hosts."#,
     source: "etcd, hardware recommendations: disks, and etcd's FAQ: what does `wal fsync took too long` mean; PostgreSQL 16, checkpoints",
-    check: Check::Described(shared_disk),
+    check: Check::Described(check_shared_disk),
 };
 
 /// The number of a group's members whose limits were set at one place, and the sum of these limits.
 type LimitGroup = (u64, Size);
 
 /// The memory of a task that waits for its turn.
-const WAITING: Size = Size::mib(32);
+const WAITING_TASK_MEMORY: Size = Size::mib(32);
 
 /// The groups that count as waiting on a host: all but the largest of those that take turns there.
 fn waiting_groups(view: &View<'_>) -> BTreeMap<HostRef, BTreeSet<Name>> {
@@ -90,7 +90,11 @@ fn waiting_groups(view: &View<'_>) -> BTreeMap<HostRef, BTreeSet<Name>> {
 
 /// Whether hosts lack memory, and nothing else is wrong. Such a cluster can still be lowered, to check its disks.
 pub(crate) fn lacks_only_memory(report: &Report) -> bool {
-    let is_memory = |found: &&Diagnostic| found.code.is_some_and(|own| own.as_str() == MEMORY.code);
+    let is_memory = |found: &&Diagnostic| {
+        found
+            .code
+            .is_some_and(|own| own.as_str() == MEMORY_RULE.code)
+    };
     report.iter().filter(is_memory).count() == report.errors()
 }
 
@@ -111,7 +115,7 @@ fn shares_by_host<'g>(
             let waits = waiting.get(&member.host);
             *memory =
                 memory.saturating_add(match waits.is_some_and(|all| all.contains(&group.name)) {
-                    true => member.memory.min(WAITING),
+                    true => member.memory.min(WAITING_TASK_MEMORY),
                     false => member.memory,
                 });
         }
@@ -123,7 +127,7 @@ fn total(shares: &LimitGroups<'_>) -> Size {
     sum(shares.values().map(|(_, memory)| *memory))
 }
 
-fn memory(view: &View<'_>, report: &mut Report) {
+fn check_memory(view: &View<'_>, report: &mut Report) {
     let waiting = waiting_groups(view);
     let mut growth = LimitScaling {
         view,
@@ -136,7 +140,11 @@ fn memory(view: &View<'_>, report: &mut Report) {
         };
         let limits = total(&shares);
         if limits.saturating_add(host.system_memory()) > host.memory {
-            report.push(finding(host, shares, growth.enough(handle, host, limits)));
+            report.push(finding(
+                host,
+                shares,
+                growth.sufficient_memory(handle, host, limits),
+            ));
         }
     }
 }
@@ -151,27 +159,32 @@ struct LimitScaling<'v> {
 
 impl LimitScaling<'_> {
     /// The memory with which a host passes, and its limits then. `None` if the shares take all that is added.
-    fn enough(&mut self, handle: HostRef, host: &Host, mut limits: Size) -> Option<(Size, Size)> {
-        const ROUNDS: usize = 32;
-        const LARGEST: Size = Size::gib(1 << 16);
+    fn sufficient_memory(
+        &mut self,
+        handle: HostRef,
+        host: &Host,
+        mut limits: Size,
+    ) -> Option<(Size, Size)> {
+        const MAX_ITERATIONS: usize = 32;
+        const MAX_HOST_MEMORY: Size = Size::gib(1 << 16);
         let mut larger = host.clone();
-        for _ in 0..ROUNDS {
+        for _ in 0..MAX_ITERATIONS {
             let needed = limits.saturating_add(larger.system_memory());
             if needed <= larger.memory {
                 return Some((larger.memory, limits));
             }
-            if needed > LARGEST {
+            if needed > MAX_HOST_MEMORY {
                 break;
             }
             larger.memory = Size::gib(needed.bytes().div_ceil(1 << 30));
             limits = *self
-                .with(larger.memory.saturating_sub(host.memory))
+                .limits_with_extra(larger.memory.saturating_sub(host.memory))
                 .get(&handle)?;
         }
         None
     }
 
-    fn with(&mut self, more: Size) -> &BTreeMap<HostRef, Size> {
+    fn limits_with_extra(&mut self, more: Size) -> &BTreeMap<HostRef, Size> {
         let (view, waiting) = (self.view, self.waiting);
         self.limits.entry(more).or_insert_with(|| {
             let inventory = view.site.inventory.with_more_memory(more);
@@ -193,35 +206,35 @@ impl LimitScaling<'_> {
     }
 }
 
-fn slow_disk(view: &View<'_>, report: &mut Report) {
+fn check_slow_disk(view: &View<'_>, report: &mut Report) {
     for (_, group) in view.groups().filter(|(_, group)| group.flushes) {
         let hosts = group.hosts().into_iter();
         let slow: Vec<(&HostName, &Origin, &str)> = hosts
             .filter_map(|host| {
                 let host = view.site.host(host)?;
                 let disk = host.disk_kind.as_ref()?;
-                Some((&host.name, &disk.origin, slowness(disk.value)?))
+                Some((&host.name, &disk.origin, slow_disk_reason(disk.value)?))
             })
             .collect();
         let (false, Some(first)) = (slow.is_empty(), group.members.first()) else {
             continue;
         };
-        let names = listed(slow.iter().map(|(name, ..)| name));
-        let finding = SLOW_DISK.warning(format!(
+        let names = format_list(slow.iter().map(|(name, ..)| name));
+        let finding = SLOW_DISK_RULE.warning(format!(
             "`{}` needs fast fsync, but has a slow disk on {names}",
             group.name
         ));
         let disks = slow.into_iter().take(MAX_LISTED);
-        let here = format!("`{}` is placed here", group.name);
+        let label_text = format!("`{}` is placed here", group.name);
         report.push(
-            at_each(finding, disks.map(|(_, disk, why)| (disk, why.to_owned())))
-                .secondary(first.origin.clone(), here)
+            label_origins(finding, disks.map(|(_, disk, why)| (disk, why.to_owned())))
+                .secondary(first.origin.clone(), label_text)
                 .help("place it on hosts with `disk_kind = \"nvme\"` or `\"ssd\"`"),
         );
     }
 }
 
-fn shared_disk(view: &View<'_>, report: &mut Report) {
+fn check_shared_disk(view: &View<'_>, report: &mut Report) {
     let mut waiting: BTreeMap<HostRef, BTreeSet<&Name>> = BTreeMap::new();
     for (_, group) in view.groups().filter(|(_, group)| group.flushes) {
         for member in &group.members {
@@ -238,23 +251,23 @@ fn shared_disk(view: &View<'_>, report: &mut Report) {
         }
     }
     for (groups, hosts) in unknown {
-        let names = listed(hosts.iter().map(|host| &host.name));
-        let finding = SHARED_DISK.warning(format!(
+        let names = format_list(hosts.iter().map(|host| &host.name));
+        let finding = SHARED_DISK_RULE.warning(format!(
             "{} share a disk of undeclared kind, on {names}",
-            ticked(groups)
+            backticked(groups)
         ));
         let disks = hosts.into_iter().take(MAX_LISTED).map(|host| {
             let text = format!("the disk of {} has no `disk_kind`", host.name);
             (&host.disk_origin, text)
         });
-        report.push(at_each(finding, disks).help(
+        report.push(label_origins(finding, disks).help(
             "write `disk_kind = \"nvme\"` or `\"ssd\"` if it is one, or place one of them on other hosts",
         ));
     }
 }
 
 /// Why a disk takes long to store a write safely, if it does.
-fn slowness(disk: DiskKind) -> Option<&'static str> {
+fn slow_disk_reason(disk: DiskKind) -> Option<&'static str> {
     match disk {
         DiskKind::Ssd | DiskKind::Nvme => None,
         DiskKind::Hdd => Some("a spinning disk: a write takes ten milliseconds or more"),
@@ -273,7 +286,7 @@ fn finding(host: &Host, shares: LimitGroups<'_>, enough: Option<(Size, Size)>) -
     let missing = missing.saturating_sub(host.memory);
     let larger =
         enough.map_or_default(|(memory, _)| format!("give {} a `memory` of {memory}, ", host.name));
-    let finding = MEMORY
+    let finding = MEMORY_RULE
         .error(format!(
             "{} needs {} more memory",
             host.name,
@@ -283,7 +296,7 @@ fn finding(host: &Host, shares: LimitGroups<'_>, enough: Option<(Size, Size)>) -
             host.memory_origin.clone(),
             format!("{} has {}", host.name, host.memory),
         );
-    let rest = smaller(shares.len(), "group");
+    let rest = omitted_count_text(shares.len(), "group");
     let mut largest: Vec<_> = shares.into_iter().collect();
     // The order of names decides between equal shares.
     largest.sort_by_key(|(_, (_, memory))| std::cmp::Reverse(*memory));
@@ -296,7 +309,7 @@ fn finding(host: &Host, shares: LimitGroups<'_>, enough: Option<(Size, Size)>) -
         };
         (origin, text)
     });
-    at_each(finding, limited)
+    label_origins(finding, limited)
         .note(format!(
             "member limits: {}{rest}; reserved for the system: {}",
             limits.in_whole_mib(),
@@ -308,7 +321,7 @@ fn finding(host: &Host, shares: LimitGroups<'_>, enough: Option<(Size, Size)>) -
 #[cfg(test)]
 mod tests {
     use crate::component::Cluster;
-    use crate::fixture::{NODES, SIX, cluster, codes, six};
+    use crate::fixture::{NODES, SIX_NODES, cluster, codes, six_host_inventory};
     use crate::model::{Inventory, Setting};
     use crate::product::etcd::Etcd;
     use crate::product::nats::Nats;
@@ -317,8 +330,12 @@ mod tests {
     use super::*;
 
     /// What is found of etcd, PostgreSQL and NATS, whose servers do not wait for each write, on disks of this kind.
-    fn found(kind: Option<DiskKind>, etcd: [HostRef; 3], postgres: [HostRef; 3]) -> Vec<String> {
-        let site = six();
+    fn findings_for(
+        kind: Option<DiskKind>,
+        etcd: [HostRef; 3],
+        postgres: [HostRef; 3],
+    ) -> Vec<String> {
+        let site = six_host_inventory();
         let hosts = site.hosts().iter().map(|host| Host {
             disk_kind: kind.map(|kind| Setting::new(kind, host.disk_origin.clone())),
             ..host.clone()
@@ -339,19 +356,19 @@ mod tests {
 
     #[test]
     fn members_that_wait_for_their_disk_need_a_fast_one_or_their_own() {
-        let [a, b, c, d, e, f] = SIX;
+        let [a, b, c, d, e, f] = SIX_NODES;
         for (kind, count) in [
             (DiskKind::Hdd, 2),
             (DiskKind::Network, 2),
             (DiskKind::Ssd, 0),
             (DiskKind::Nvme, 0),
         ] {
-            let found = found(Some(kind), NODES, NODES);
+            let found = findings_for(Some(kind), NODES, NODES);
             assert_eq!(found, vec!["warning L0511"; count], "{kind}");
         }
-        assert!(found(None, [a, b, c], [d, e, f]).is_empty());
-        assert_eq!(found(None, [a, b, c], [c, d, e]), ["warning L0514"]);
+        assert!(findings_for(None, [a, b, c], [d, e, f]).is_empty());
+        assert_eq!(findings_for(None, [a, b, c], [c, d, e]), ["warning L0514"]);
         // One mistake on three hosts.
-        assert_eq!(found(None, [a, b, c], [a, b, c]), ["warning L0514"]);
+        assert_eq!(findings_for(None, [a, b, c], [a, b, c]), ["warning L0514"]);
     }
 }

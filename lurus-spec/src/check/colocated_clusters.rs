@@ -7,16 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::{Check, Cluster, Component, Rule, View};
 use crate::literal::{HostName, Ip, Name};
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::{Acceptance, Host, Setting};
 use crate::plan::PlatformService;
 use crate::report::{Diagnostic, Origin, Report};
 use crate::targets::TARGETS;
 use crate::targets::hosts::Hosts;
 
-use super::accept;
+use super::remove_accepted;
 
-pub(super) const ISOLATION: Rule = Rule {
+pub(super) const ISOLATION_RULE: Rule = Rule {
     code: "L0115",
     ensures: "Ensure two clusters do not run on the same machines.",
     explain: r#"Each cluster sets up its hosts as if it were alone there. Both write `/etc/nftables.conf`, the second file
@@ -35,18 +35,18 @@ networks. Accept the warning in these cases:
 
     cluster.accept("L0115", "each site is a network of its own")"#,
     source: "nft(8): a packet is dropped if any base chain of a hook drops it",
-    check: Check::Beside(check_isolation),
+    check: Check::CrossCluster(check_isolation),
 };
 
 /// Runs the rules that compare a cluster with those before it. Returns the findings, and those that the cluster accepts.
 pub fn check_against_earlier(cluster: &Cluster, before: &[Cluster]) -> (Report, Vec<Acceptance>) {
     let mut report = Report::default();
     for rule in super::all_rules() {
-        if let Check::Beside(check) = rule.check {
+        if let Check::CrossCluster(check) = rule.check {
             check(cluster, before, &mut report);
         }
     }
-    accept(cluster, report)
+    remove_accepted(cluster, report)
 }
 
 /// What answers at an address.
@@ -68,7 +68,7 @@ impl AddressOwner<'_> {
 }
 
 /// The addresses that a cluster takes on plain hosts: those of the hosts on which it has components, and those that move between them.
-fn used(cluster: &Cluster) -> BTreeMap<Ip, AddressOwner<'_>> {
+fn used_addresses(cluster: &Cluster) -> BTreeMap<Ip, AddressOwner<'_>> {
     let components = cluster.components_on(Some(&Hosts));
     let names = components
         .iter()
@@ -76,7 +76,7 @@ fn used(cluster: &Cluster) -> BTreeMap<Ip, AddressOwner<'_>> {
     let names: BTreeSet<&str> = names.map(|host| host.name()).collect();
     let hosts = cluster.inventory.hosts().iter();
     let hosts = hosts.filter(|host| names.contains(host.name.as_str()));
-    let of_hosts = hosts.flat_map(|host| {
+    let host_addresses = hosts.flat_map(|host| {
         let addresses = host.addresses.iter().map(|at| (at.ip, &at.origin));
         let public = host.public.iter().map(|set| (set.value, &set.origin));
         addresses.chain(public).map(move |(ip, origin)| {
@@ -90,7 +90,7 @@ fn used(cluster: &Cluster) -> BTreeMap<Ip, AddressOwner<'_>> {
     });
     virtual_addresses(cluster)
         .into_iter()
-        .chain(of_hosts)
+        .chain(host_addresses)
         .collect()
 }
 
@@ -104,11 +104,14 @@ fn virtual_addresses(cluster: &Cluster) -> Vec<(Ip, AddressOwner<'_>)> {
     {
         return Vec::new();
     }
-    let view = View::on(cluster, &Hosts);
+    let view = View::for_target(cluster, &Hosts);
     let declared = view.declared.iter();
     let all = declared.flat_map(|(component, declaration)| {
         let Setting { value, origin } = &component.meta().name;
-        let addresses = declaration.floating.iter().map(|address| address.ip);
+        let addresses = declaration
+            .floating_addresses
+            .iter()
+            .map(|address| address.ip);
         addresses.map(move |ip| {
             let holder = AddressOwner {
                 name: value.as_str(),
@@ -133,12 +136,12 @@ fn check_isolation(cluster: &Cluster, before: &[Cluster], report: &mut Report) {
     if before.is_empty() {
         return;
     }
-    let own = used(cluster);
+    let own_addresses = used_addresses(cluster);
     for other in before {
-        let theirs = used(other);
-        let both = own.iter();
+        let other_addresses = used_addresses(other);
+        let both = own_addresses.iter();
         let both: Vec<_> = both
-            .filter_map(|(ip, own)| Some((*ip, own, theirs.get(ip)?)))
+            .filter_map(|(ip, own_addresses)| Some((*ip, own_addresses, other_addresses.get(ip)?)))
             .collect();
         let same = both
             .iter()
@@ -179,20 +182,23 @@ fn on_same_hosts(cluster: &Cluster, other: &Cluster, hosts: &BTreeSet<&HostName>
     );
     let (finding, help) = match may_be_isolated(cluster, other) {
         true => (
-            ISOLATION.warning(title),
+            ISOLATION_RULE.warning(title),
             format!(
                 "{merge}; if both run in a Kubernetes cluster whose hosts you set up yourself, accept this warning"
             ),
         ),
         false => (
-            ISOLATION.error(title),
+            ISOLATION_RULE.error(title),
             format!(
                 "{merge}; if `{second_name}` runs only on local Docker, write `.disposable()` after `Cluster::new(\"{second_name}\", …)`"
             ),
         ),
     };
     finding
-        .primary(second.origin.clone(), format!("is on {}", listed(hosts)))
+        .primary(
+            second.origin.clone(),
+            format!("is on {}", format_list(hosts)),
+        )
         .secondary(first.origin.clone(), "is there too")
         .note("the firewall of each drops traffic that only the other allows")
         .help(help)
@@ -215,29 +221,32 @@ fn address_conflict(
         (_, _) => (
             format!("two clusters use the address {ip}"),
             "give each cluster a virtual IP address of its own",
-            on_one_site(cluster, other),
+            share_network(cluster, other),
         ),
     };
     let finding = match is_one && !may_be_isolated(cluster, other) {
-        true => ISOLATION.error(title).help(help),
-        false => ISOLATION.warning(title).help(format!(
+        true => ISOLATION_RULE.error(title).help(help),
+        false => ISOLATION_RULE.warning(title).help(format!(
             "{help}; if the sites are separate networks, accept this warning"
         )),
     };
-    let (own, others) = (
+    let (own_addresses, others) = (
         here.label(&cluster.name.value),
         there.label(&other.name.value),
     );
     match here.origin == there.origin {
-        true => finding.primary(here.origin.clone(), format!("{own}, and {others}")),
+        true => finding.primary(
+            here.origin.clone(),
+            format!("{own_addresses}, and {others}"),
+        ),
         false => finding
-            .primary(here.origin.clone(), own)
+            .primary(here.origin.clone(), own_addresses)
             .secondary(there.origin.clone(), others),
     }
 }
 
 /// Whether the clusters have a network in common.
-fn on_one_site(one: &Cluster, other: &Cluster) -> bool {
+fn share_network(one: &Cluster, other: &Cluster) -> bool {
     let mut networks = one.inventory.networks().iter();
     networks.any(|network| {
         let mut others = other.inventory.networks().iter();
@@ -284,7 +293,7 @@ mod tests {
         cluster
     }
 
-    fn found(cluster: &Cluster, before: Cluster) -> Vec<String> {
+    fn findings_for(cluster: &Cluster, before: Cluster) -> Vec<String> {
         let (report, _) = check_against_earlier(cluster, &[before]);
         let shown = |finding: &Diagnostic| format!("{:?}: {}", finding.severity, finding.title);
         report.iter().map(shown).collect()
@@ -292,7 +301,7 @@ mod tests {
 
     #[test]
     fn clusters_in_one_kubernetes_are_told_that_they_share_hosts() {
-        let both = |first: Cluster, second: Cluster| found(&second, first);
+        let both = |first: Cluster, second: Cluster| findings_for(&second, first);
         let k3s = || on(&NODES).target("k3s");
         let same = "`first` and `first` are on the same hosts";
         assert_eq!(both(k3s(), k3s()), [format!("Warning: {same}")]);
@@ -305,8 +314,8 @@ mod tests {
     fn a_site_for_development_has_addresses_of_its_own() {
         let staging = |last| single_host_cluster("staging", last).disposable();
         let warned = "Warning: two sites have a host with the address 10.0.1.11";
-        assert_eq!(found(&staging(11), on(&NODES)), [warned]);
-        assert!(found(&staging(99), on(&NODES)).is_empty());
+        assert_eq!(findings_for(&staging(11), on(&NODES)), [warned]);
+        assert!(findings_for(&staging(99), on(&NODES)).is_empty());
     }
 
     #[test]
@@ -316,13 +325,13 @@ mod tests {
         let second = |ip| with_address(on(&[three]), &[three], ip);
         let title = "two clusters use the address 10.0.1.100";
         assert_eq!(
-            found(&second("10.0.1.100"), first()),
+            findings_for(&second("10.0.1.100"), first()),
             [format!("Error: {title}")]
         );
-        assert!(found(&second("10.0.1.101"), first()).is_empty());
+        assert!(findings_for(&second("10.0.1.101"), first()).is_empty());
         let warned = [format!("Warning: {title}")];
         assert_eq!(
-            found(&single_host_cluster("elsewhere", 100), first()),
+            findings_for(&single_host_cluster("elsewhere", 100), first()),
             warned
         );
     }

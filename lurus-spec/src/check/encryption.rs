@@ -10,7 +10,7 @@ use crate::product::BUILT_IN;
 use crate::product::service::Service;
 use crate::report::{Diagnostic, Origin, Report};
 
-pub(super) const REFUSED: Rule = Rule {
+pub(super) const PLAINTEXT_CLIENT_RULE: Rule = Rule {
     code: "L0704",
     ensures: "Ensure a program without TLS support does not depend on a store that requires TLS.",
     explain: r"By default a store rejects plaintext connections, so such a program could never connect.
@@ -18,10 +18,10 @@ pub(super) const REFUSED: Rule = Rule {
 Let this one store accept both: `cluster.encryption_of(&store, Encryption::Accepted)`. All other clients still connect
 to it over TLS. Once the program supports TLS, remove both lines.",
     source: "PostgreSQL 16, pg_hba.conf: hostssl; Redis, TLS: port 0",
-    check: Check::Described(refused),
+    check: Check::Described(check_plaintext_clients),
 };
 
-pub(super) const SERVES: Rule = Rule {
+pub(super) const ENCRYPTION_OF_RULE: Rule = Rule {
     code: "L0705",
     ensures: "Ensure `encryption_of` names a component of the cluster that can serve TLS.",
     explain: r"`encryption_of` overrides the cluster's encryption state for one store. For any other component it would do
@@ -30,10 +30,10 @@ nothing, while the description says that its traffic is encrypted.
 Name the store itself, not its clients or a load balancer in front of it. A component of your own serves TLS if its
 `speaks` returns `Speaks::Tls`.",
     source: "docs/own-component.md",
-    check: Check::Described(serves),
+    check: Check::Described(check_encryption_of),
 };
 
-pub(super) const WITHOUT: Rule = Rule {
+pub(super) const WITHOUT_TLS_RULE: Rule = Rule {
     code: "L0706",
     ensures: "Ensure `without_tls` names a program of your own that would otherwise use TLS.",
     explain: r"`without_tls` gives a service or a component of your own the plaintext addresses of stores. All built-in
@@ -43,10 +43,10 @@ wrong ports.
 To keep a store unencrypted, write `cluster.encryption_of(&store, Encryption::Off)`. If the program uses no store that
 can serve TLS, remove the line.",
     source: "docs/own-component.md",
-    check: Check::Described(without),
+    check: Check::Described(check_without_tls),
 };
 
-pub(super) const OPEN: Rule = Rule {
+pub(super) const OPEN_STORE_RULE: Rule = Rule {
     code: "L0709",
     ensures: "Warn of a store that anybody can write to, because it has no passwords and accepts plaintext.",
     explain: r"etcd and Consul have no passwords. They keep writers out by TLS, so they require it whatever `.encryption(…)` says.
@@ -56,25 +56,26 @@ as the user `postgres`.
 Remove the line, and `cargo xtask rollout` closes the store while clients write. Keep it only on the way there, if you deploy one
 state at a time, or for a store that applications without a certificate have for themselves.",
     source: "etcd, Transport security model; Consul, security model; Patroni, Security Considerations: protecting DCS",
-    check: Check::Described(open),
+    check: Check::Described(check_open_stores),
 };
 
-fn open(view: &View<'_>, report: &mut Report) {
+fn check_open_stores(view: &View<'_>, report: &mut Report) {
     for (name, state) in &view.cluster.encryption_of {
-        let is_open = described(view, name).is_some_and(Component::is_open_without_tls);
+        let is_open = find_component(view, name).is_some_and(Component::is_open_without_tls);
         if is_open && state.value.allows_plain() {
             report.push(
-                OPEN.warning(format!(
-                    "any container that reaches `{name}` can write to it"
-                ))
-                .primary(state.origin.clone(), "without TLS, it has no login")
-                .help("remove the line"),
+                OPEN_STORE_RULE
+                    .warning(format!(
+                        "any container that reaches `{name}` can write to it"
+                    ))
+                    .primary(state.origin.clone(), "without TLS, it has no login")
+                    .help("remove the line"),
             );
         }
     }
 }
 
-fn refused(view: &View<'_>, report: &mut Report) {
+fn check_plaintext_clients(view: &View<'_>, report: &mut Report) {
     let clients = view.declared.iter();
     for (client, declaration) in clients.filter(|(_, own)| own.speaks == Speaks::Plain) {
         let name = &client.meta().name;
@@ -88,7 +89,7 @@ fn refused(view: &View<'_>, report: &mut Report) {
             if view.site.encryption(store).allows_plain() || !seen.insert(store) {
                 continue;
             }
-            let mut finding = REFUSED
+            let mut finding = PLAINTEXT_CLIENT_RULE
                 .error(format!(
                     "`{name}` does not support TLS, but `{store}` requires it"
                 ))
@@ -104,12 +105,12 @@ fn refused(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn serves(view: &View<'_>, report: &mut Report) {
+fn check_encryption_of(view: &View<'_>, report: &mut Report) {
     for (name, state) in &view.cluster.encryption_of {
-        match described(view, name) {
-            None => report.push(missing(&SERVES, name, &state.origin)),
+        match find_component(view, name) {
+            None => report.push(missing_component(&ENCRYPTION_OF_RULE, name, &state.origin)),
             Some(store) if view.cluster.tls_support(store) != Speaks::Tls => report.push(
-                SERVES
+                ENCRYPTION_OF_RULE
                     .error(format!("`{name}` cannot serve TLS"))
                     .primary(state.origin.clone(), "this would change nothing")
                     .help("name the store that it connects to, or remove the line"),
@@ -119,7 +120,7 @@ fn serves(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn without(view: &View<'_>, report: &mut Report) {
+fn check_without_tls(view: &View<'_>, report: &mut Report) {
     // A platform takes the place of some stores.
     if view.site.platform.is_some() {
         return;
@@ -127,30 +128,32 @@ fn without(view: &View<'_>, report: &mut Report) {
     let declared = view.by_name();
     for setting in &view.cluster.without_tls {
         let (name, origin) = (&setting.value, &setting.origin);
-        let Some(component) = described(view, name) else {
-            report.push(missing(&WITHOUT, name, origin));
+        let Some(component) = find_component(view, name) else {
+            report.push(missing_component(&WITHOUT_TLS_RULE, name, origin));
             continue;
         };
         let kind = component.kind();
         let can_serve = |name| {
-            described(view, name).is_some_and(|declaration| declaration.speaks() == Speaks::Tls)
+            find_component(view, name)
+                .is_some_and(|declaration| declaration.speaks() == Speaks::Tls)
         };
         let mut needs = declared[name].needs.iter();
-        let would_speak = can_serve(name) || needs.any(|need| can_serve(&need.endpoint.component));
+        let would_use_tls =
+            can_serve(name) || needs.any(|need| can_serve(&need.endpoint.component));
         if kind != Service::KIND
             && BUILT_IN
                 .iter()
                 .any(|declaration| declaration.manual.kind == kind)
         {
             report.push(
-                WITHOUT
+                WITHOUT_TLS_RULE
                     .error(format!("`{name}` is built in, and uses TLS wherever a store offers it"))
                     .primary(origin.clone(), "this is for programs of your own")
                     .help("remove the line; to keep a store unencrypted, write `cluster.encryption_of(&store, Encryption::Off)`"),
             );
-        } else if !would_speak || component.speaks() == Speaks::Plain {
+        } else if !would_use_tls || component.speaks() == Speaks::Plain {
             report.push(
-                WITHOUT
+                WITHOUT_TLS_RULE
                     .warning(format!("`{name}` would not use TLS to a store anyway"))
                     .primary(origin.clone(), "this changes nothing")
                     .help("remove the line"),
@@ -160,12 +163,12 @@ fn without(view: &View<'_>, report: &mut Report) {
 }
 
 /// A component of the description, also if a platform takes its place.
-fn described<'a>(view: &View<'a>, name: &Name) -> Option<&'a dyn Component> {
+fn find_component<'a>(view: &View<'a>, name: &Name) -> Option<&'a dyn Component> {
     let mut all = view.cluster.components.iter().map(AsRef::as_ref);
     all.find(|component| name_of(*component) == name)
 }
 
-fn missing(rule: &Rule, name: &Name, origin: &Origin) -> Diagnostic {
+fn missing_component(rule: &Rule, name: &Name, origin: &Origin) -> Diagnostic {
     rule.error(format!("`{name}` is not in this cluster"))
         .primary(origin.clone(), "it is named here")
         .help("add it with `cluster.add(…)`, or remove the line")

@@ -4,16 +4,16 @@
 use std::collections::BTreeMap;
 
 use crate::check::plaintext::{Kind, PlaintextConnection, plaintext_connections};
-use crate::check::{MAX_LISTED, endpoint_in, range_with};
-use crate::component::{Check, Rule, Transport, View, at_each, name_of, ticked};
+use crate::check::{MAX_LISTED, containing_range, find_endpoint};
+use crate::component::{Check, Rule, Transport, View, backticked, label_origins, name_of};
 use crate::literal::{Cidr, Ip, Name};
-use crate::localization::listed;
-use crate::model::public::NOT_PUBLIC;
+use crate::localization::format_list;
+use crate::model::public::NON_PUBLIC_RANGES;
 use crate::model::{Network, NetworkRef};
 use crate::plan::ExternalClients;
 use crate::report::{Origin, Report};
 
-pub(super) const IN_CLEAR: Rule = Rule {
+pub(super) const PLAINTEXT_RULE: Rule = Rule {
     code: "L0702",
     ensures: "Ensure unencrypted traffic between hosts stays on networks that are declared private.",
     explain: r"Between hosts, everyone on the same network or along the path can read plaintext traffic, passwords
@@ -30,10 +30,10 @@ encrypted or your own, declare it on the cluster: `.trusts(networks::LAN)`. Othe
 
 The same holds for a store that `.open_to(…)` opens to public addresses.",
     source: "PostgreSQL 16, libpq: sslmode; Redis, security: network; NIST SP 800-52r2, section 1",
-    check: Check::Described(in_clear),
+    check: Check::Described(check_plaintext),
 };
 
-pub(super) const PUBLIC: Rule = Rule {
+pub(super) const PUBLIC_LISTENER_RULE: Rule = Rule {
     code: "L0703",
     ensures: "Ensure only members that serve outside users listen on public addresses.",
     explain: r"When a database, a metrics store or an admin page listens on a public address, one mistake in the firewall
@@ -45,10 +45,10 @@ Give the hosts an address on a private network and let the component listen ther
 public and is not routed anywhere, declare that on the cluster, with `.trusts_public(networks::…)`. Components that serve users, such as
 Nginx, may listen on public addresses.",
     source: "RFC 1918; RFC 6598; CIS Docker Benchmark 5.14: bind incoming traffic to a specific host interface",
-    check: Check::Described(public),
+    check: Check::Described(check_public_listeners),
 };
 
-pub(super) const TRUSTED: Rule = Rule {
+pub(super) const TRUSTED_NETWORK_RULE: Rule = Rule {
     code: "L0708",
     ensures: "Ensure a network with public addresses is not trusted like a private one.",
     explain: r"The edge passes requests to services in plaintext, with their cookies and passwords, and metrics travel in the same way.
@@ -58,12 +58,12 @@ Put the hosts on their provider's private network, or join them with WireGuard: 
 Do so even with one host, which can then get others without a change of its address. If the range is your own and its packets never
 leave your network, write `.trusts_public(…)` in place of `.trusts(…)`.",
     source: "RFC 1918; RFC 6598",
-    check: Check::Described(trusted),
+    check: Check::Described(check_trusted_networks),
 };
 
-const ENCRYPT: &str = "remove the call that turns encryption off, and `cargo xtask rollout` turns it on while clients write";
+const ENCRYPT_HELP: &str = "remove the call that turns encryption off, and `cargo xtask rollout` turns it on while clients write";
 
-fn in_clear(view: &View<'_>, report: &mut Report) {
+fn check_plaintext(view: &View<'_>, report: &mut Report) {
     // A platform uses its own network, not the networks of the description.
     if view.site.platform.is_some() {
         return;
@@ -72,7 +72,7 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
     if view.cluster.is_variant {
         return;
     }
-    opened_in_clear(view, report);
+    check_open_plaintext(view, report);
     for (network, connection) in plaintext_connections(&view.by_component, &view.site) {
         let open = view.site.inventory.network(network);
         let Some(network) = open.filter(|_| !view.trusts(network)) else {
@@ -83,7 +83,7 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
             network.name
         );
         let not_private = "this network is not declared private";
-        let finding = IN_CLEAR
+        let finding = PLAINTEXT_RULE
             .error(title)
             .secondary(network.origin.clone(), not_private);
         let connections = connection.iter().take(MAX_LISTED).map(|connection| {
@@ -96,21 +96,24 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
             };
             (connection.origin, format!("{what} without encryption"))
         });
-        let mut finding = at_each(finding, connections);
+        let mut finding = label_origins(finding, connections);
         if let Some(more @ 1..) = connection.len().checked_sub(MAX_LISTED) {
             finding = finding.note(format!("{more} more connections over it are unencrypted"));
         }
-        let stays = connection.iter().filter(|connection| !connection.avoidable);
-        let mut stays: Vec<String> = stays
+        let unavoidable = connection.iter().filter(|connection| !connection.avoidable);
+        let mut unavoidable: Vec<String> = unavoidable
             .map(|PlaintextConnection { kind, from, to, .. }| match kind {
                 Kind::Login | Kind::Query => format!("`{from}` to `{to}`"),
                 Kind::Consensus => format!("`{from}` among its members"),
                 Kind::Scrape => format!("the metrics that `{from}` scrapes"),
             })
             .collect();
-        stays.dedup();
-        if !stays.is_empty() {
-            finding = finding.note(format!("these cannot be encrypted: {}", listed(stays)));
+        unavoidable.dedup();
+        if !unavoidable.is_empty() {
+            finding = finding.note(format!(
+                "these cannot be encrypted: {}",
+                format_list(unavoidable)
+            ));
         }
         let trusts = match public_range(network) {
             Some(_) => for_public(network),
@@ -121,7 +124,7 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
         };
         report.push(finding.help(
             match connection.iter().any(|connection| connection.avoidable) {
-                true => format!("{ENCRYPT}; or {trusts}"),
+                true => format!("{ENCRYPT_HELP}; or {trusts}"),
                 false => trusts,
             },
         ));
@@ -129,18 +132,18 @@ fn in_clear(view: &View<'_>, report: &mut Report) {
 }
 
 /// Finds stores without TLS that are opened to public addresses. A private range is taken for a VPN.
-fn opened_in_clear(view: &View<'_>, report: &mut Report) {
-    const VPN: &str = "let these clients connect through a VPN, and write its private range";
+fn check_open_plaintext(view: &View<'_>, report: &mut Report) {
+    const VPN_HELP: &str = "let these clients connect through a VPN, and write its private range";
     let declared = view.by_name();
     let mut names = declared.keys();
     let is_avoidable = names.any(|name| {
         let state = view.cluster.encryption_at(name);
-        state.is_some_and(|state| !state.is_used())
+        state.is_some_and(|state| !state.clients_use_tls())
     });
-    let trusted = view.cluster.trusted.iter();
+    let trusted = view.cluster.trusted_networks.iter();
     let trusted = trusted.filter_map(|set| view.site.inventory.network(set.value));
     let mut private: Vec<Cidr> = trusted.flat_map(Network::ranges).collect();
-    private.extend(NOT_PUBLIC);
+    private.extend(NON_PUBLIC_RANGES);
     private.push(Cidr::containing(Ip::new(127, 0, 0, 0), 8));
     for (component, declaration) in &view.declared {
         let own = declaration
@@ -150,40 +153,40 @@ fn opened_in_clear(view: &View<'_>, report: &mut Report) {
         let fronted = declaration.fronts.iter().map(|front| &front.endpoint);
         let passed = own
             .filter(|own| own.protocol == "tcp")
-            .and_then(|own| own.behind.as_ref());
+            .and_then(|own| own.backend.as_ref());
         let further = fronted
             .chain(passed)
-            .filter_map(|to| endpoint_in(&declared, to));
+            .filter_map(|to| find_endpoint(&declared, to));
         let mut reached = own
             .into_iter()
             .filter(|own| own.protocol != "tcp")
             .chain(further);
         let is_plain = reached.any(|endpoint| {
-            let has_login = endpoint.login.is_some() || endpoint.behind.is_some();
+            let has_login = endpoint.login.is_some() || endpoint.backend.is_some();
             has_login && endpoint.transport == Transport::Plaintext
         });
         // `L0114` reports a store that is open to everybody.
         let networks = component.meta().open_to.iter();
         let networks = networks.filter(|set| is_plain && set.value.prefix() > 0);
-        for set in networks.filter(|set| range_with(&private, &set.value).is_none()) {
+        for set in networks.filter(|set| containing_range(&private, &set.value).is_none()) {
             let name = name_of(*component);
             report.push(
-                IN_CLEAR
+                PLAINTEXT_RULE
                     .error(format!(
                         "clients in {} reach `{name}` without encryption",
                         set.value
                     ))
                     .primary(set.origin.clone(), "a public address range")
                     .help(match is_avoidable {
-                        true => format!("{ENCRYPT}; or {VPN}"),
-                        false => VPN.to_owned(),
+                        true => format!("{ENCRYPT_HELP}; or {VPN_HELP}"),
+                        false => VPN_HELP.to_owned(),
                     }),
             );
         }
     }
 }
 
-fn public(view: &View<'_>, report: &mut Report) {
+fn check_public_listeners(view: &View<'_>, report: &mut Report) {
     let networks = view.site.inventory.networks().iter();
     let open: BTreeMap<&str, &Network> = networks
         .filter(|network| public_range(network).is_some())
@@ -210,9 +213,9 @@ fn public(view: &View<'_>, report: &mut Report) {
     }
     for (network, components) in listening {
         let network = open[network.name()];
-        let finding = PUBLIC.error(format!(
+        let finding = PUBLIC_LISTENER_RULE.error(format!(
             "{} can be reached from the internet, on network {}",
-            ticked(components.keys()),
+            backticked(components.keys()),
             network.name
         ));
         let places = components
@@ -223,7 +226,7 @@ fn public(view: &View<'_>, report: &mut Report) {
                 (origin, text)
             });
         report.push(
-            at_each(finding, places)
+            label_origins(finding, places)
                 .secondary(
                     network.cidr_origin.clone(),
                     format!("{} is a public address range", network.cidr),
@@ -236,9 +239,9 @@ fn public(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn trusted(view: &View<'_>, report: &mut Report) {
+fn check_trusted_networks(view: &View<'_>, report: &mut Report) {
     let inventory = view.site.inventory;
-    for set in &view.cluster.trusted {
+    for set in &view.cluster.trusted_networks {
         let is_stated = view
             .cluster
             .trusts_public
@@ -251,7 +254,7 @@ fn trusted(view: &View<'_>, report: &mut Report) {
             continue;
         };
         report.push(
-            TRUSTED
+            TRUSTED_NETWORK_RULE
                 .error(format!(
                     "network {} is trusted, but has public addresses",
                     network.name
@@ -272,7 +275,7 @@ fn trusted(view: &View<'_>, report: &mut Report) {
 fn public_range(network: &Network) -> Option<Cidr> {
     network
         .ranges()
-        .find(|range| range_with(&NOT_PUBLIC, range).is_none())
+        .find(|range| containing_range(&NON_PUBLIC_RANGES, range).is_none())
 }
 
 fn handle(network: &Network) -> String {
@@ -302,8 +305,10 @@ mod tests {
     use super::*;
 
     /// What is found of a cluster that trusts these networks only.
-    fn trusting(networks: &[NetworkRef], mut cluster: Cluster) -> Vec<String> {
-        cluster.trusted.retain(|set| networks.contains(&set.value));
+    fn codes_when_trusting(networks: &[NetworkRef], mut cluster: Cluster) -> Vec<String> {
+        cluster
+            .trusted_networks
+            .retain(|set| networks.contains(&set.value));
         codes(&cluster)
     }
 
@@ -324,17 +329,20 @@ mod tests {
 
     #[test]
     fn a_connection_within_a_host_needs_no_private_network() {
-        assert!(trusting(&[], cluster_with_client(&NODES[..1])).is_empty());
+        assert!(codes_when_trusting(&[], cluster_with_client(&NODES[..1])).is_empty());
         // The pages of the own host are asked, and the store of another.
-        assert_eq!(trusting(&[], cluster_with_client(&NODES)), ["error L0702"]);
-        assert!(trusting(&[DATA], cluster_with_client(&NODES)).is_empty());
+        assert_eq!(
+            codes_when_trusting(&[], cluster_with_client(&NODES)),
+            ["error L0702"]
+        );
+        assert!(codes_when_trusting(&[DATA], cluster_with_client(&NODES)).is_empty());
     }
 
     #[test]
     fn encrypted_connections_need_no_private_network() {
         let found = |state| {
             let cluster = cluster_with_client(&NODES).encryption(state);
-            trusting(&[], cluster).contains(&"error L0702".to_owned())
+            codes_when_trusting(&[], cluster).contains(&"error L0702".to_owned())
         };
         assert_eq!(Encryption::ALL.map(found), [true, true, false, false]);
     }
@@ -343,7 +351,7 @@ mod tests {
     fn a_rollout_to_tls_may_begin_with_plaintext() {
         let mut cluster = cluster_with_client(&NODES);
         cluster.is_variant = true;
-        assert!(trusting(&[], cluster).is_empty());
+        assert!(codes_when_trusting(&[], cluster).is_empty());
     }
 
     #[test]
@@ -358,7 +366,7 @@ mod tests {
                 ..cluster()
             };
             cluster.add(Redis::new("cache").on([NODES[0]]));
-            trusting(&[], cluster)
+            codes_when_trusting(&[], cluster)
         };
         assert!(on("100.64.0.0/16", "100.64.0.1", "100.64.0.2").is_empty());
         assert!(on("172.16.9.0/24", "172.16.9.1", "172.16.9.2").is_empty());

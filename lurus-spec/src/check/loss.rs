@@ -16,24 +16,29 @@ mod topology;
 
 use std::collections::BTreeSet;
 
-use crate::component::{Check, Rule, View, at_each};
+use crate::component::{Check, Rule, View, label_origins};
 use crate::model::{FailureDomain, Host, Loss};
 use crate::report::{Diagnostic, Origin, Report, nearest};
 
-use counterexample::stopped;
+use counterexample::outage_finding;
 use topology::{Condition, Domain, DomainMembers, Topology};
 
 pub(crate) use clients::{client_conditions, reached_by_lists};
 pub use outages::outages;
 pub(crate) use sites::{SiteClaim, site_claims};
-pub use table::{ServingCondition, StoppedBy, SurvivalRow, survival_table};
+pub use table::{MinimalOutage, ServingCondition, SurvivalRow, survival_table};
 pub(crate) use timed_claims::{TimedClaim, timed_claims};
 pub(crate) use topology::all_needs;
 
 /// The rules about claims, by code.
-pub const RULES: &[Rule] = &[SURVIVES, ZONES_KNOWN, POSSIBLE, failover_time::IN_TIME];
+pub const RULES: &[Rule] = &[
+    SURVIVAL_RULE,
+    ZONES_KNOWN_RULE,
+    CLAIM_SIZE_RULE,
+    failover_time::FAILOVER_TIME_RULE,
+];
 
-const SURVIVES: Rule = Rule {
+const SURVIVAL_RULE: Rule = Rule {
     code: "L0204",
     ensures: "Ensure every claim `survives(…)` holds.",
     explain: r"`cluster.survives(Loss::of(1).hosts())` claims that every component keeps serving whichever host is lost.
@@ -55,10 +60,10 @@ one with a single synchronous standby, and all but one if it is asynchronous.
 
 The rule checks the declared topology. It promises nothing about replication lag, disk failures or software bugs.",
     source: "the components' survival rules; Raft (Ongaro 2014) for majorities; the Redis Cluster specification for masters and replicas",
-    check: Check::Described(survives),
+    check: Check::Described(check_survival),
 };
 
-const ZONES_KNOWN: Rule = Rule {
+const ZONES_KNOWN_RULE: Rule = Rule {
     code: "L0206",
     ensures: "Ensure a claim about zones can be checked: every host that runs a member has a zone.",
     explain: r#"`survives(Loss::of(1).zones())` claims that the cluster survives when all hosts of a zone are lost together. A host
@@ -68,10 +73,10 @@ Hosts that share a rack, a power feed or a building are in the same zone.
     [hosts.node-1]
     zone = "a""#,
     source: "the meaning of the claim",
-    check: Check::Described(zones_known),
+    check: Check::Described(check_zones_known),
 };
 
-const POSSIBLE: Rule = Rule {
+const CLAIM_SIZE_RULE: Rule = Rule {
     code: "L0207",
     ensures: "Ensure a claim covers at least one host or zone, and fewer than the inventory has.",
     explain: r"If all hosts are lost, nothing is left that could serve. A claim about the loss of 0 hosts says nothing. With hosts in
@@ -80,26 +85,26 @@ const POSSIBLE: Rule = Rule {
 
 Reduce the claim, or add hosts.",
     source: "the meaning of the claim",
-    check: Check::Described(possible),
+    check: Check::Described(check_claim_size),
 };
 
-fn survives(view: &View<'_>, report: &mut Report) {
+fn check_survival(view: &View<'_>, report: &mut Report) {
     let topology = topology_of(view);
     for claim in &view.cluster.survives {
-        if !without_zone(view, &claim.value).is_empty()
-            || impossible(&topology, &claim.value).is_some()
+        if !hosts_without_zone(view, &claim.value).is_empty()
+            || impossible_claim_domains(&topology, &claim.value).is_some()
         {
             continue;
         }
         for component in topology.components() {
-            report.extend(stopped(view, &topology, claim, component));
+            report.extend(outage_finding(view, &topology, claim, component));
         }
     }
 }
 
-fn zones_known(view: &View<'_>, report: &mut Report) {
+fn check_zones_known(view: &View<'_>, report: &mut Report) {
     for claim in &view.cluster.survives {
-        let hosts = without_zone(view, &claim.value);
+        let hosts = hosts_without_zone(view, &claim.value);
         let Some(first) = hosts.first() else {
             continue;
         };
@@ -107,14 +112,14 @@ fn zones_known(view: &View<'_>, report: &mut Report) {
             [host] => format!("host {} has", host.name),
             many => format!("{} hosts have", many.len()),
         };
-        let finding = ZONES_KNOWN.error(format!(
+        let finding = ZONES_KNOWN_RULE.error(format!(
             "{which} no zone, but the cluster claims to survive the loss of zones"
         ));
         let places = hosts.iter().take(MAX_LISTED).map(|host| {
             let text = format!("{} has no zone", host.name);
             (&host.zone_origin, text)
         });
-        let finding = at_each(finding, places)
+        let finding = label_origins(finding, places)
             .secondary(claim.origin.clone(), "this is what the cluster claims");
         report.push(finding.help(format!(
             "write `zone = \"a\"` for {}, with the name of its zone; or claim hosts, with `Loss::of({}).hosts()`",
@@ -123,16 +128,16 @@ fn zones_known(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn possible(view: &View<'_>, report: &mut Report) {
+fn check_claim_size(view: &View<'_>, report: &mut Report) {
     let topology = topology_of(view);
     for claim in &view.cluster.survives {
-        if let Some(name) = &claim.value.named {
-            report.extend(unknown(&topology, name, &claim.origin));
+        if let Some(name) = &claim.value.named_domain {
+            report.extend(unknown_zone_finding(&topology, name, &claim.origin));
         }
-        if !without_zone(view, &claim.value).is_empty() {
+        if !hosts_without_zone(view, &claim.value).is_empty() {
             continue;
         }
-        let Some(domains) = impossible(&topology, &claim.value) else {
+        let Some(domains) = impossible_claim_domains(&topology, &claim.value) else {
             continue;
         };
         let Loss { count, domain, .. } = &claim.value;
@@ -163,7 +168,7 @@ fn possible(view: &View<'_>, report: &mut Report) {
             )
         };
         report.push(
-            POSSIBLE
+            CLAIM_SIZE_RULE
                 .error(title)
                 .primary(claim.origin.clone(), label)
                 .help(help),
@@ -172,7 +177,11 @@ fn possible(view: &View<'_>, report: &mut Report) {
 }
 
 /// The finding that no host is in the zone that a claim names.
-fn unknown(topology: &Topology<'_>, name: &str, origin: &Origin) -> Option<Diagnostic> {
+fn unknown_zone_finding(
+    topology: &Topology<'_>,
+    name: &str,
+    origin: &Origin,
+) -> Option<Diagnostic> {
     let domains = topology.domains(FailureDomain::Zone).into_iter();
     let zones: Vec<&str> = domains
         .filter_map(|domain| match domain {
@@ -185,7 +194,8 @@ fn unknown(topology: &Topology<'_>, name: &str, origin: &Origin) -> Option<Diagn
         (false, Some(meant)) => format!("write `Loss::zone(\"{meant}\")`"),
         (false, None) => "write the `zone` of hosts in `spec/*.toml`".to_owned(),
     };
-    let finding = POSSIBLE.error(format!("no host is in the zone `{}`", name.escape_debug()));
+    let finding =
+        CLAIM_SIZE_RULE.error(format!("no host is in the zone `{}`", name.escape_debug()));
     Some(finding.primary(origin.clone(), "this zone").help(help))
 }
 
@@ -194,11 +204,11 @@ fn topology_of<'a>(view: &'a View<'a>) -> Topology<'a> {
 }
 
 /// Hosts that carry members but lack the zone that a claim needs, in the inventory's order.
-fn without_zone<'a>(view: &View<'a>, claim: &Loss) -> Vec<&'a Host> {
+fn hosts_without_zone<'a>(view: &View<'a>, claim: &Loss) -> Vec<&'a Host> {
     match claim.domain {
         FailureDomain::Host => Vec::new(),
         // A host without a zone is not in this one.
-        FailureDomain::Zone if claim.named.is_some() => Vec::new(),
+        FailureDomain::Zone if claim.named_domain.is_some() => Vec::new(),
         FailureDomain::Zone => {
             let members = view.members();
             let carrying: BTreeSet<&str> = members.map(|(.., member)| member.host.name()).collect();
@@ -211,13 +221,13 @@ fn without_zone<'a>(view: &View<'a>, claim: &Loss) -> Vec<&'a Host> {
 }
 
 /// The number of domains, if a claim of this size cannot hold or covers nothing.
-fn impossible(topology: &Topology<'_>, claim: &Loss) -> Option<usize> {
+fn impossible_claim_domains(topology: &Topology<'_>, claim: &Loss) -> Option<usize> {
     let domains = topology.domains(claim.domain).len();
     (claim.count == 0 || claim.count >= domains).then_some(domains)
 }
 
 /// The number of a condition's members that are left after a loss.
-fn survivors(condition: &Condition<'_>, lost: &[DomainMembers<'_>]) -> usize {
+fn survivor_count(condition: &Condition<'_>, lost: &[DomainMembers<'_>]) -> usize {
     condition.members.len() - lost.iter().map(|share| share.members.len()).sum::<usize>()
 }
 

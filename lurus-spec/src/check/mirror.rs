@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use crate::component::{Check, Rule, View, did_you_mean};
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::report::Report;
 
-pub(super) const MIRRORS: Rule = Rule {
+pub(super) const MIRRORS_RULE: Rule = Rule {
     code: "L0415",
     ensures: "Ensure every image has a valid name at the site's mirror, and warn of mirrors that no image uses.",
     explain: r"If public registries cannot be reached, `[registry]` in a site's inventory file names the mirrors from
@@ -20,10 +20,10 @@ mistyped, and the images that the mirror was meant for bypass it.
 Give the registry with the port its own mirror in `[registry.mirrors]`, or write the name of the registry as it appears
 in the image names. The registry of an image such as `redis:7.2.5-alpine` is `docker.io`.",
     source: "distribution/reference: grammar of names; Harbor, proxy cache projects; observed: clients refuse a port inside a path",
-    check: Check::Described(mirrors),
+    check: Check::Described(check_mirrors),
 };
 
-fn mirrors(view: &View<'_>, report: &mut Report) {
+fn check_mirrors(view: &View<'_>, report: &mut Report) {
     let inventory = &view.cluster.inventory;
     let mirrors = inventory.mirrors();
     for pin in inventory.images() {
@@ -34,7 +34,7 @@ fn mirrors(view: &View<'_>, report: &mut Report) {
         };
         let (registry, _) = pin.written.location();
         report.push(
-            MIRRORS.error(format!("image {} cannot be pulled from mirror {}", pin.written, mirror.value),
+            MIRRORS_RULE.error(format!("image {} cannot be pulled from mirror {}", pin.written, mirror.value),
             )
             .primary(mirror.origin.clone(), "the mirror")
             .primary(pin.origin.clone(), "the image")
@@ -50,12 +50,12 @@ fn mirrors(view: &View<'_>, report: &mut Report) {
         if registries.contains(registry.as_str()) {
             continue;
         }
-        let finding = MIRRORS
+        let finding = MIRRORS_RULE
             .warning(format!(
                 "the mirror of {registry} is not used, because no image comes from there"
             ))
             .primary(mirror.origin.clone(), format!("the mirror of {registry}"));
-        let known = listed(&registries);
+        let known = format_list(&registries);
         let otherwise = format!("write a registry that images come from: {known}");
         let registries = registries.iter().copied();
         report.push(finding.help(did_you_mean(registry.as_str(), registries, otherwise)));

@@ -107,75 +107,78 @@ pub use crate::component::{Check, Checked, Rule, View};
 
 pub use colocated_clusters::check_against_earlier;
 
-pub(crate) use accepted::{accept, findings_by_component};
+pub(crate) use accepted::{findings_by_component, remove_accepted};
 pub(crate) use monitoring::check_omitted_rules;
 pub(crate) use requirements::check_requirements;
 
 /// The rules for all components, by code. [`all_rules`] adds those of products, of the plan and of targets.
 pub const RULES: &[Rule] = &[
-    names::NAMES,
-    names::REFUSED,
-    names::TWICE,
-    network::ADDRESSES,
-    network::ADDRESS_ONCE,
-    network::OVERLAP,
-    network::LISTENING,
-    network::HANDLES,
-    network::OPERATORS,
-    network::OPENED,
-    target::TARGETS_EXIST,
-    accepted::KNOWN,
-    accepted::IDLE,
-    colocated_clusters::ISOLATION,
-    placement::QUORUM_SIZE,
-    placement::QUORUM_SPREAD,
-    placement::PLACEMENT,
-    port::ONE_LISTENER,
-    port::RESERVED,
-    port::EXPOSED,
-    reference::NEEDS,
-    reference::FRONTED,
-    reference::NO_CYCLE,
-    reference::IMAGES,
-    reference::SECRETS,
-    reference::DECLARED,
-    reference::INSIDE,
-    reference::ADDRESS_LIST,
-    reference::SINGLE,
-    reference::COMPLETE_ADDRESS,
-    mirror::MIRRORS,
-    version::NEEDS,
-    version::FAULTS,
-    version::EXISTS,
-    capacity::MEMORY,
-    capacity::SLOW_DISK,
-    capacity::SHARED_DISK,
-    exposed_networks::IN_CLEAR,
-    exposed_networks::PUBLIC,
-    encryption::REFUSED,
-    encryption::SERVES,
-    encryption::WITHOUT,
-    encryption::OPEN,
-    exposed_networks::TRUSTED,
-    platform::ANSWERED,
-    platform::RETAINED,
-    platform::ROUTABLE,
-    target::OMITTED,
-    monitoring::READABLE,
-    monitoring::EXPORTED,
-    monitoring::LABELS,
-    monitoring::DOWN,
-    monitoring::ONCE,
-    rule_files::FORM,
-    rule_files::RULE_FILES,
+    names::NAMES_RULE,
+    names::REJECTED_VALUE_RULE,
+    names::REPEATED_SETTER_RULE,
+    network::ADDRESSES_RULE,
+    network::UNIQUE_ADDRESS_RULE,
+    network::OVERLAP_RULE,
+    network::LISTEN_NETWORK_RULE,
+    network::HANDLES_RULE,
+    network::OPERATORS_RULE,
+    network::OPEN_TO_RULE,
+    target::TARGETS_EXIST_RULE,
+    accepted::VALID_ACCEPTANCE_RULE,
+    accepted::UNUSED_ACCEPTANCE_RULE,
+    colocated_clusters::ISOLATION_RULE,
+    placement::QUORUM_SIZE_RULE,
+    placement::QUORUM_SPREAD_RULE,
+    placement::PLACEMENT_RULE,
+    port::PORT_CONFLICT_RULE,
+    port::RESERVED_PORT_RULE,
+    port::EXPOSED_PORT_RULE,
+    reference::NEEDS_RULE,
+    reference::LOAD_BALANCER_RULE,
+    reference::NO_CYCLE_RULE,
+    reference::IMAGES_RULE,
+    reference::UNIQUE_SECRETS_RULE,
+    reference::SELF_REFERENCE_RULE,
+    reference::NAMED_RESOURCE_RULE,
+    reference::ADDRESS_LIST_RULE,
+    reference::SINGLE_HOST_RULE,
+    reference::COMPLETE_ADDRESS_RULE,
+    mirror::MIRRORS_RULE,
+    version::MIN_VERSION_RULE,
+    version::KNOWN_BUGS_RULE,
+    version::RELEASE_EXISTS_RULE,
+    capacity::MEMORY_RULE,
+    capacity::SLOW_DISK_RULE,
+    capacity::SHARED_DISK_RULE,
+    exposed_networks::PLAINTEXT_RULE,
+    exposed_networks::PUBLIC_LISTENER_RULE,
+    encryption::PLAINTEXT_CLIENT_RULE,
+    encryption::ENCRYPTION_OF_RULE,
+    encryption::WITHOUT_TLS_RULE,
+    encryption::OPEN_STORE_RULE,
+    exposed_networks::TRUSTED_NETWORK_RULE,
+    platform::DELEGATED_NEED_RULE,
+    platform::RETAINED_RULE,
+    platform::ROUTABLE_RULE,
+    target::OMISSIONS_RULE,
+    monitoring::VALID_PROMQL_RULE,
+    monitoring::EXPORTED_SERIES_RULE,
+    monitoring::KNOWN_LABELS_RULE,
+    monitoring::DOWN_ALERT_RULE,
+    monitoring::UNIQUE_NAMES_RULE,
+    rule_files::FILE_FORMAT_RULE,
+    rule_files::ALERT_ROUTING_RULE,
 ];
 
 /// Every rule of the compiler, by code.
 pub fn all_rules() -> Vec<&'static Rule> {
-    let of_targets = TARGETS.iter().flat_map(|target| target.rules());
+    let target_rules = TARGETS.iter().flat_map(|target| target.rules());
     let claims = loss::RULES.iter().chain(recovery::RULES);
     let general = RULES.iter().chain(claims).chain(plan::RULES);
-    let mut rules: Vec<&Rule> = general.chain(product::rules()).chain(of_targets).collect();
+    let mut rules: Vec<&Rule> = general
+        .chain(product::rules())
+        .chain(target_rules)
+        .collect();
     rules.push(&product::rules::limits::LIMITS);
     rules.sort_by_key(|rule| rule.code);
     rules
@@ -187,17 +190,17 @@ pub fn all_rules() -> Vec<&'static Rule> {
 /// The report, when it holds at least one error.
 pub fn check(cluster: &Cluster) -> Result<Checked<'_>, Report> {
     within_limits(cluster)?;
-    let left = |report| accept(cluster, report).0;
-    let checked = check_view(&View::new(cluster)).map_err(left)?;
+    let without_accepted = |report| remove_accepted(cluster, report).0;
+    let checked = check_view(&View::new(cluster)).map_err(without_accepted)?;
     Ok(Checked {
-        warnings: left(checked.warnings),
+        warnings: without_accepted(checked.warnings),
         ..checked
     })
 }
 
 /// Comes before a [`View`], whose declarations already parse the texts of the description.
 pub(crate) fn within_limits(cluster: &Cluster) -> Result<(), Report> {
-    let report = product::rules::limits::exceeded(cluster);
+    let report = product::rules::limits::exceeded_limits(cluster);
     match report.is_empty() {
         true => Ok(()),
         false => Err(report),
@@ -249,19 +252,19 @@ pub fn check_deployed<'p>(
             check(&view, &plans, &mut report);
         }
     }
-    accept(cluster, without_transient(cluster, report)).0
+    remove_accepted(cluster, without_transient(cluster, report)).0
 }
 
 /// The rules about placement and capacity hold before and after a move, and need not in the passes between.
 pub(crate) fn without_transient(cluster: &Cluster, report: Report) -> Report {
-    if cluster.pinned.is_empty() {
+    if cluster.pinned_members.is_empty() {
         return report;
     }
-    let lasting = report.into_iter().filter(|finding| {
+    let persistent = report.into_iter().filter(|finding| {
         let code = finding.code.map(|code| code.to_string());
         !code.is_some_and(|code| code.starts_with("L02") || code.starts_with("L05"))
     });
-    lasting.collect()
+    persistent.collect()
 }
 
 /// Runs the rules about the warnings that all clusters of a description accept.
@@ -279,7 +282,7 @@ pub fn check_accepted(accepted: &[&[Acceptance]]) -> Report {
 const MAX_LISTED: usize = 3;
 
 /// The things that a finding does not show, as a part of a sentence: it shows the [`MAX_LISTED`] largest.
-fn smaller(count: usize, what: &str) -> String {
+fn omitted_count_text(count: usize, what: &str) -> String {
     match count.saturating_sub(MAX_LISTED) {
         0 => String::new(),
         1 => format!(", including 1 smaller {what}"),
@@ -292,7 +295,7 @@ fn sum(sizes: impl Iterator<Item = Size>) -> Size {
 }
 
 /// The first of some ranges that holds all addresses of a network.
-fn range_with<'r>(ranges: &'r [Cidr], network: &Cidr) -> Option<&'r Cidr> {
+fn containing_range<'r>(ranges: &'r [Cidr], network: &Cidr) -> Option<&'r Cidr> {
     let mut ranges = ranges.iter();
     ranges.find(|range| range.prefix() <= network.prefix() && range.overlaps(network))
 }
@@ -303,7 +306,7 @@ fn target_named(name: &Name) -> Option<&'static dyn Target> {
 }
 
 /// The declaration of an endpoint, if its component has it.
-fn endpoint_in<'d>(
+fn find_endpoint<'d>(
     declarations: &BTreeMap<&Name, &'d Declaration>,
     wanted: &EndpointRef,
 ) -> Option<&'d Endpoint> {
@@ -312,19 +315,19 @@ fn endpoint_in<'d>(
 }
 
 /// The things that share something, such as a name, by what they share.
-fn shared<K: Ord, V>(things: impl IntoIterator<Item = (K, V)>) -> BTreeMap<K, Vec<V>> {
-    let mut things: Vec<(K, V)> = things.into_iter().collect();
-    things.sort_by(|(one, _), (other, _)| one.cmp(other));
+fn group_by_shared_key<K: Ord, V>(items: impl IntoIterator<Item = (K, V)>) -> BTreeMap<K, Vec<V>> {
+    let mut items: Vec<(K, V)> = items.into_iter().collect();
+    items.sort_by(|(one, _), (other, _)| one.cmp(other));
     let mut all = BTreeMap::new();
-    let mut things = things.into_iter().peekable();
-    while let Some((key, first)) = things.next() {
+    let mut items = items.into_iter().peekable();
+    while let Some((key, first)) = items.next() {
         // Nearly everything has its own.
-        if things.peek().is_none_or(|(next, _)| *next != key) {
+        if items.peek().is_none_or(|(next, _)| *next != key) {
             continue;
         }
         let mut same = vec![first];
-        while let Some((_, thing)) = things.next_if(|(next, _)| *next == key) {
-            same.push(thing);
+        while let Some((_, item)) = items.next_if(|(next, _)| *next == key) {
+            same.push(item);
         }
         all.insert(key, same);
     }

@@ -15,10 +15,10 @@ use crate::component::monitoring::{
 use crate::component::{
     Check, Component, Declaration, Declarations, Rule, Site, View, did_you_mean, name_of,
 };
-use crate::promql::{Kind, ParseError, Query, read};
+use crate::promql::{Kind, ParseError, Query, parse};
 use crate::report::{Diagnostic, Origin, Report};
 
-pub(super) const READABLE: Rule = Rule {
+pub(super) const VALID_PROMQL_RULE: Rule = Rule {
     code: "L1101",
     ensures: "Ensure every expression of an alert, recording rule or panel is valid PromQL.",
     explain: r"If an expression cannot be parsed, its whole rule file is not loaded, with every other alert in it: the
@@ -31,10 +31,10 @@ valid PromQL, but a rule with it never has a result.
 Functions and syntax change between Prometheus releases: `holt_winters` was removed in 3.0. The Prometheus image in
 `spec/images.toml` decides what is valid.",
     source: "Prometheus 3.13, querying basics, and promql/parser/parse.go",
-    check: Check::Described(readable),
+    check: Check::Described(check_promql_syntax),
 };
 
-pub(super) const EXPORTED: Rule = Rule {
+pub(super) const EXPORTED_SERIES_RULE: Rule = Rule {
     code: "L1102",
     ensures: "Ensure every series that an alert, recording rule or panel reads is exported by a job that is scraped.",
     explain: r"An alert on a series that no job exports never fires, and looks exactly like an alert on a healthy system.
@@ -50,10 +50,10 @@ A target may lack jobs that the others have, because its platform does the work 
 team's file reads one of these jobs, the rule is left out on that target, with a warning; the other targets have the
 rule.",
     source: "runs of the pinned exporters",
-    check: Check::Described(exported),
+    check: Check::Described(check_exported_series),
 };
 
-pub(super) const LABELS: Rule = Rule {
+pub(super) const KNOWN_LABELS_RULE: Rule = Rule {
     code: "L1103",
     ensures: "Ensure every label matcher uses a label that the series has.",
     explain: r#"A series without a label behaves as if the label were empty. `haproxy_server_status{backend="pg"}` therefore selects
@@ -62,10 +62,10 @@ series without that label, so it filters nothing.
 
 The catalogue of the job's exporter lists the labels of each series; `job`, `instance` and `host` are on all of them."#,
     source: "Prometheus 3.13, querying basics, time series selectors; runs of the pinned exporters",
-    check: Check::Described(labels),
+    check: Check::Described(check_labels),
 };
 
-pub(super) const DOWN: Rule = Rule {
+pub(super) const DOWN_ALERT_RULE: Rule = Rule {
     code: "L1104",
     ensures: "Ensure every job has an alert that fires when its targets are down.",
     explain: r"When a target is down, its series disappear, so every alert on them goes silent just when the problem is
@@ -74,10 +74,10 @@ greatest. Only `up` remains: Prometheus creates it itself, and its value is then
 Give the job an alert with `Alert::down(…)`, or an alert on the series with which its exporter reports whether it
 reached its program, such as `redis_up`.",
     source: "Prometheus 3.13, jobs and instances",
-    check: Check::Described(down),
+    check: Check::Described(check_down_alerts),
 };
 
-pub(super) const ONCE: Rule = Rule {
+pub(super) const UNIQUE_NAMES_RULE: Rule = Rule {
     code: "L1105",
     ensures: "Ensure jobs, rule groups, alerts of a group and recorded series are each declared once.",
     explain: r"The server refuses two jobs with the same name. Two rule groups with the same name, or two alerts with the
@@ -87,13 +87,13 @@ same samples twice if their expressions are equal, and contradictory samples if 
 Name them after their component: names of components are unique. An alert in a team's file needs a name that no
 component uses for an alert. Two alerts in a file may have the same name if their labels differ.",
     source: "Prometheus 3.13, configuration and recording rules; promtool check rules, duplicate rules",
-    check: Check::Described(once),
+    check: Check::Described(check_unique_names),
 };
 
 struct Expression<'v> {
     site: ExpressionSite<'v>,
     text: &'v str,
-    by: Author<'v>,
+    author: Author<'v>,
 }
 
 /// The place where an expression is used: `alert RedisDown`.
@@ -131,7 +131,7 @@ impl<'v> Expression<'v> {
     /// The place and the name of its dashboard file, if it is in one. A loop adds several at one place.
     fn dashboard(&self) -> Option<(&'v Origin, &'v str)> {
         let (Author::CustomDashboard(origin), ExpressionSite::CustomPanel(panel)) =
-            (self.by, self.site)
+            (self.author, self.site)
         else {
             return None;
         };
@@ -139,18 +139,18 @@ impl<'v> Expression<'v> {
     }
 
     /// A finding about the text at a byte of the expression.
-    fn finding(&self, rule: &Rule, at: usize, title: String, here: &str) -> Diagnostic {
+    fn finding(&self, rule: &Rule, at: usize, title: String, label_text: &str) -> Diagnostic {
         let finding = rule.error(title);
-        match self.by {
+        match self.author {
             Author::Component(component) => finding
                 .primary(
                     component.meta().name.origin.clone(),
                     format!("declares {}", self.site),
                 )
                 .note(format!("the expression is `{}`", self.text)),
-            Author::Team(text) => finding.primary(text.place(at), here),
+            Author::Team(text) => finding.primary(text.place(at), label_text),
             Author::CustomDashboard(origin) => finding
-                .primary(origin.clone(), here)
+                .primary(origin.clone(), label_text)
                 .note(format!("the expression is `{}`", self.text)),
         }
     }
@@ -162,8 +162,8 @@ fn expressions<'v>(
 ) -> Vec<Expression<'v>> {
     let mut all = Vec::new();
     let mut push = |site, text| {
-        let by = Author::Component(component);
-        all.push(Expression { site, text, by });
+        let author = Author::Component(component);
+        all.push(Expression { site, text, author });
     };
     for group in &declaration.rule_groups {
         for recording in &group.recordings {
@@ -182,21 +182,26 @@ fn expressions<'v>(
             }
         }
     }
-    all.extend(declaration.custom_queries.iter().map(|drawn| Expression {
-        site: ExpressionSite::CustomPanel(&drawn.what),
-        text: &drawn.expression,
-        by: Author::CustomDashboard(&drawn.origin),
-    }));
+    all.extend(
+        declaration
+            .custom_queries
+            .iter()
+            .map(|custom_query| Expression {
+                site: ExpressionSite::CustomPanel(&custom_query.what),
+                text: &custom_query.expression,
+                author: Author::CustomDashboard(&custom_query.origin),
+            }),
+    );
     all.extend(declaration.custom_rules().map(|rule| Expression {
         site: ExpressionSite::Rule(rule.kind, &rule.name.value),
         text: &rule.expression.text,
-        by: Author::Team(&rule.expression),
+        author: Author::Team(&rule.expression),
     }));
     all
 }
 
 /// Every expression with its parsed query, or with the first place that is not valid PromQL.
-fn read_expressions<'v>(
+fn parse_expressions<'v>(
     view: &'v View<'_>,
 ) -> impl Iterator<Item = (Expression<'v>, &'v Result<Query, ParseError>)> {
     let all = || {
@@ -205,30 +210,30 @@ fn read_expressions<'v>(
     };
     let queries = view.queries.get_or_init(|| {
         let texts = all().map(|expression| expression.text);
-        texts.map(read).collect()
+        texts.map(parse).collect()
     });
     all().zip(queries)
 }
 
 /// Valid expressions with their queries. Another rule reports the others.
 fn queries<'v>(view: &'v View<'_>) -> impl Iterator<Item = (Expression<'v>, &'v Query)> {
-    read_expressions(view)
+    parse_expressions(view)
         .filter_map(|(expression, query)| Some((expression, query.as_ref().ok()?)))
 }
 
-fn readable(view: &View<'_>, report: &mut Report) {
+fn check_promql_syntax(view: &View<'_>, report: &mut Report) {
     let server = release(view, "Prometheus");
-    for (expression, query) in read_expressions(view) {
+    for (expression, query) in parse_expressions(view) {
         let gives = query
             .as_ref()
             .map_or(Kind::InstantVector, |query| query.value_type);
         let is_rule = matches!(expression.site, ExpressionSite::Rule(..));
         if is_rule && !matches!(gives, Kind::InstantVector | Kind::Scalar) {
             let title = format!("{} never has a result", expression.site);
-            let here = "this is not an instant vector or a scalar";
+            let label_text = "this is not an instant vector or a scalar";
             report.push(
                 expression
-                    .finding(&READABLE, 0, title, here)
+                    .finding(&VALID_PROMQL_RULE, 0, title, label_text)
                     .help("aggregate it to one value, for example with `max_over_time(…[5m])`"),
             );
         }
@@ -237,10 +242,11 @@ fn readable(view: &View<'_>, report: &mut Report) {
             let Some((image, release)) = &server else {
                 break;
             };
-            if !release.has(feature) {
+            if !release.has_feature(feature) {
                 let title = format!("{} needs a different Prometheus version", expression.site);
                 let has_no = format!("{image} has no {}", feature.name);
-                let finding = expression.finding(&READABLE, feature.at, title, &has_no);
+                let finding =
+                    expression.finding(&VALID_PROMQL_RULE, feature.offset, title, &has_no);
                 report.push(finding.help(match (feature.since, feature.until) {
                     (Some(since), _) => format!("write it differently, or pin {since} or a newer release"),
                     _ => "write it with another function, such as `predict_linear` or `avg_over_time`".to_owned(),
@@ -248,14 +254,14 @@ fn readable(view: &View<'_>, report: &mut Report) {
             }
         }
         if let Err(error) = query {
-            let rest = &expression.text[error.at..];
+            let rest = &expression.text[error.offset..];
             let place = match rest.is_empty() {
                 true => "at its end".to_owned(),
                 false => format!("at `{}`", rest.chars().take(20).collect::<String>()),
             };
             let title = format!("{} is not valid PromQL: {}", expression.site, error.reason);
-            let finding = expression.finding(&READABLE, error.at, title, "");
-            report.push(match expression.by {
+            let finding = expression.finding(&VALID_PROMQL_RULE, error.offset, title, "");
+            report.push(match expression.author {
                 Author::Component(_) | Author::CustomDashboard(_) => finding.note(place),
                 Author::Team(_) => finding,
             });
@@ -263,8 +269,8 @@ fn readable(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn exported(view: &View<'_>, report: &mut Report) {
-    rule_files::renamed_alerts(view, &EXPORTED, report);
+fn check_exported_series(view: &View<'_>, report: &mut Report) {
+    rule_files::check_renamed_alerts(view, &EXPORTED_SERIES_RULE, report);
     // What a target lacks may exist on another one: then the rule is left out there. What exists nowhere is reported once, for
     // the whole cluster.
     if !view.site.monitored || view.site.platform.is_some() {
@@ -297,7 +303,7 @@ fn empty_panels(origin: &Origin, name: &str, queries: &[Vec<Diagnostic>]) -> Opt
         "unknown series, jobs or labels in {} of its queries",
         empty.len()
     );
-    let mut warning = EXPORTED
+    let mut warning = EXPORTED_SERIES_RULE
         .warning(format!("dashboard {name} has panels that may stay empty"))
         .primary(origin.clone(), label)
         .help(r#"correct the queries, or keep them with `.accept("L1102", "REASON")`"#);
@@ -324,7 +330,7 @@ fn unknown_series(
         unknown.retain(|(job, _)| !known.jobs.contains_key(job));
         for (job, at) in &unknown {
             let title = format!("{} reads unknown job `{job}`", expression.site);
-            let finding = expression.finding(&EXPORTED, *at, title, "no such job");
+            let finding = expression.finding(&EXPORTED_SERIES_RULE, *at, title, "no such job");
             let otherwise = "use the name of a job of this cluster";
             let jobs = known.jobs.keys().copied();
             found.push(finding.help(did_you_mean(job, jobs, otherwise)));
@@ -332,25 +338,32 @@ fn unknown_series(
         if !unknown.is_empty() {
             continue;
         }
-        let Some(series) = selector.series() else {
+        let Some(series) = selector.series_name() else {
             continue;
         };
-        let meant = known.matching_jobs(selector);
-        if known.exports(series, &meant) {
+        let matching_jobs = known.matching_jobs(selector);
+        if known.exports(series, &matching_jobs) {
             continue;
         }
         let title = format!("{} reads `{series}`, which no job exports", expression.site);
-        let mut finding = expression.finding(&EXPORTED, selector.at, title, "no such series");
-        if let [one] = &meant[..] {
+        let mut finding = expression.finding(
+            &EXPORTED_SERIES_RULE,
+            selector.offset,
+            title,
+            "no such series",
+        );
+        if let [one] = &matching_jobs[..] {
             finding = finding.note(format!(
                 "job `{}` is scraped from {}",
                 one.job, one.catalog.exporter
             ));
         }
-        let exported = meant.iter().flat_map(|metrics| metrics.catalog.names());
-        let exported = exported.chain(known.every.names());
+        let exported = matching_jobs
+            .iter()
+            .flat_map(|metrics| metrics.catalog.names());
+        let exported = exported.chain(known.automatic_series.names());
         let names = exported.map(|name| -> &str { name });
-        let names = names.chain(known.recorded.iter().copied());
+        let names = names.chain(known.recorded_series.iter().copied());
         let otherwise = "use a series from the catalogue of the job's exporter";
         found.push(finding.help(did_you_mean(series, names, otherwise)));
     }
@@ -362,9 +375,9 @@ pub(crate) fn check_omitted_rules(site: &Site<'_>, declarations: &Declarations) 
     let mut report = Report::default();
     for (rule, at) in unmatched_rules(site, declarations) {
         let target = site.platform.map_or("", |on| on.platform.name());
-        let title = format!("{} is left out on `{target}`", rule.what());
+        let title = format!("{} is left out on `{target}`", rule.display_name());
         report.push(
-            EXPORTED
+            EXPORTED_SERIES_RULE
                 .warning(title)
                 .primary(
                     rule.expression.place(at),
@@ -377,7 +390,7 @@ pub(crate) fn check_omitted_rules(site: &Site<'_>, declarations: &Declarations) 
     report
 }
 
-fn labels(view: &View<'_>, report: &mut Report) {
+fn check_labels(view: &View<'_>, report: &mut Report) {
     if !view.site.monitored {
         return;
     }
@@ -397,22 +410,22 @@ fn unknown_labels(
 ) -> Vec<Diagnostic> {
     let mut found = Vec::new();
     for selector in &query.selectors {
-        let Some(series) = selector.series() else {
+        let Some(series) = selector.series_name() else {
             continue;
         };
         let matchers = selector.matchers.iter().filter(|matcher| {
-            matcher.label != "__name__" && !MetricFamily::OF_EVERY.contains(&&*matcher.label)
+            matcher.label != "__name__" && !MetricFamily::COMMON_LABELS.contains(&&*matcher.label)
         });
         let matchers: Vec<_> = matchers.collect();
         // Most selectors have no other condition, so the catalogues need not be read.
         if matchers.is_empty() {
             continue;
         }
-        let meant = known.matching_jobs(selector);
-        let families: Vec<_> = meant
+        let matching_jobs = known.matching_jobs(selector);
+        let families: Vec<_> = matching_jobs
             .iter()
             .map(|metrics| metrics.catalog)
-            .chain([known.every])
+            .chain([known.automatic_series])
             .filter_map(|catalogue| catalogue.family(series))
             .collect();
         if families.is_empty() {
@@ -427,7 +440,8 @@ fn unknown_labels(
                     "{} uses label `{}`, which `{series}` does not have",
                     expression.site, matcher.label
                 );
-                let finding = expression.finding(&LABELS, matcher.at, title, "no such label");
+                let finding =
+                    expression.finding(&KNOWN_LABELS_RULE, matcher.offset, title, "no such label");
                 let labels = families.iter().flat_map(|family| family.labels());
                 let otherwise = "remove the matcher, or use a label that the series has";
                 found.push(finding.help(did_you_mean(&matcher.label, labels, otherwise)));
@@ -437,7 +451,7 @@ fn unknown_labels(
     found
 }
 
-fn down(view: &View<'_>, report: &mut Report) {
+fn check_down_alerts(view: &View<'_>, report: &mut Report) {
     if !view.site.monitored {
         return;
     }
@@ -451,21 +465,22 @@ fn down(view: &View<'_>, report: &mut Report) {
         .map(|(_, query)| query)
         .collect();
     let up = |series: &str| series == "up" || series.ends_with("_up");
-    let mut told = BTreeSet::new();
+    let mut reported = BTreeSet::new();
     let selectors = alerts.iter().flat_map(|query| &query.selectors);
-    for selector in selectors.filter(|selector| selector.series().is_some_and(up)) {
+    for selector in selectors.filter(|selector| selector.series_name().is_some_and(up)) {
         // A selector that names no jobs covers all.
         let Some(named) = jobs_of(selector) else {
             return;
         };
-        told.extend(named.into_iter().map(|(job, _)| job));
+        reported.extend(named.into_iter().map(|(job, _)| job));
     }
     for (component, declaration) in &view.declared {
         for metrics in &declaration.metrics {
-            if !told.contains(metrics.job.as_str()) {
+            if !reported.contains(metrics.job.as_str()) {
                 let title = format!("job `{}` has no alert for when it is down", metrics.job);
                 report.push(
-                    DOWN.error(title)
+                    DOWN_ALERT_RULE
+                        .error(title)
                         .primary(
                             component.meta().name.origin.clone(),
                             format!("`{}` is scraped, but no alert reads its `up`", metrics.job),
@@ -477,14 +492,15 @@ fn down(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn once(view: &View<'_>, report: &mut Report) {
+fn check_unique_names(view: &View<'_>, report: &mut Report) {
     let mut seen: BTreeMap<String, &dyn Component> = BTreeMap::new();
-    for (what, component) in named(view) {
+    for (what, component) in unique_names(view) {
         let Some(first) = seen.insert(what.clone(), component) else {
             continue;
         };
         report.push(
-            ONCE.error(format!("{what} is declared twice"))
+            UNIQUE_NAMES_RULE
+                .error(format!("{what} is declared twice"))
                 .primary(
                     component.meta().name.origin.clone(),
                     format!("`{}` declares it", name_of(component)),
@@ -496,11 +512,11 @@ fn once(view: &View<'_>, report: &mut Report) {
                 .help("name it after the component that declares it"),
         );
     }
-    rule_files::once(view, &ONCE, report);
+    rule_files::check_duplicate_rules(view, &UNIQUE_NAMES_RULE, report);
 }
 
 /// Everything that may be declared only once, with the component that declares it.
-fn named<'v>(view: &'v View<'_>) -> Vec<(String, &'v dyn Component)> {
+fn unique_names<'v>(view: &'v View<'_>) -> Vec<(String, &'v dyn Component)> {
     let mut all = Vec::new();
     for (component, declaration) in &view.declared {
         let mut push = |what| all.push((what, *component));

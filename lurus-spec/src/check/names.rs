@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::check::shared;
-use crate::component::{Check, Rule, View, at_each, name_of};
+use crate::check::group_by_shared_key;
+use crate::component::{Check, Rule, View, label_origins, name_of};
 use crate::literal::Name;
 use crate::model::{Prefix, Refused, Setting};
 use crate::report::{Origin, Report};
@@ -29,7 +29,7 @@ const RESERVED_NAMES: [&str; 9] = [
     "security",
 ];
 
-pub(super) const NAMES: Rule = Rule {
+pub(super) const NAMES_RULE: Rule = Rule {
     code: "L0101",
     ensures: "Ensure every name is unique, and all names that are derived from it are valid.",
     explain: r"A component is identified by its name: its members, volumes, secrets, scopes and files are named after it.
@@ -45,10 +45,10 @@ without a prefix cannot have a name that other software uses: `default`, `filter
 Give one of the two another name, or a shorter one. Renaming a component that is already running creates a new, empty
 one, because its volumes are named after it.",
     source: "RFC 1123 section 2.1; Kubernetes, object names and StatefulSet's controller-revision-hash",
-    check: Check::Described(names),
+    check: Check::Described(check_names),
 };
 
-pub(super) const REFUSED: Rule = Rule {
+pub(super) const REJECTED_VALUE_RULE: Rule = Rule {
     code: "L0102",
     ensures: "Ensure every setter accepts the value that it was given.",
     explain: r#"A setter such as `.memory("2GiB")` also accepts text, because a description may compute it. If the text is
@@ -57,10 +57,10 @@ the type expects.
 
 Literals are checked at compile time, with the place underlined: `.memory(size!("2GiB"))`."#,
     source: "the grammar of each type, in its documentation",
-    check: Check::Described(refused),
+    check: Check::Described(check_rejected_values),
 };
 
-pub(super) const TWICE: Rule = Rule {
+pub(super) const REPEATED_SETTER_RULE: Rule = Rule {
     code: "L0118",
     ensures: "Ensure a second call of a setter drops no work, destination or login.",
     explain: r#"A service has one migration, and backups have one off-site copy. A second `.migrate(…)` or `.offsite(…)` reads as if both
@@ -69,17 +69,17 @@ If a shared function makes the first call, pass it the value as a parameter.
 
 Plain values, such as sizes, times, ports, hosts, the command and the checks, can be overridden: the last call wins."#,
     source: "the options of each component, in its reference",
-    check: Check::Described(twice),
+    check: Check::Described(check_repeated_setters),
 };
 
-fn names(view: &View<'_>, report: &mut Report) {
-    if has_name(&view.cluster.refused) {
-        stem(report, "the cluster name", &view.cluster.name);
+fn check_names(view: &View<'_>, report: &mut Report) {
+    if has_valid_name(&view.cluster.refused) {
+        check_stem(report, "the cluster name", &view.cluster.name);
     }
-    if let Some(formerly) = &view.cluster.formerly {
-        stem(report, "the former cluster name", formerly);
+    if let Some(formerly) = &view.cluster.former_name {
+        check_stem(report, "the former cluster name", formerly);
     }
-    prefix(view, report);
+    check_prefix(view, report);
     // Names that are written in a file are checked when it is read.
     let hosts = view.cluster.inventory.hosts().iter();
     let hosts = hosts.map(|host| (host.name.as_str(), &host.origin));
@@ -91,22 +91,22 @@ fn names(view: &View<'_>, report: &mut Report) {
     // A component whose name was refused is called `unnamed` for now. `L0102` reports the refused name.
     let named = || {
         let metas = view.declared.iter().map(|(component, _)| component.meta());
-        let named = metas.filter(|meta| has_name(&meta.refused));
+        let named = metas.filter(|meta| has_valid_name(&meta.refused));
         named.map(|meta| &meta.name)
     };
     let components = named().map(|name| (name.value.as_str(), &name.origin));
     let twice = check_unique(report, "component", components);
-    let mut sound: BTreeSet<&Name> = BTreeSet::new();
+    let mut valid_names: BTreeSet<&Name> = BTreeSet::new();
     for name in named() {
-        let is_bad = stem(report, "the component name", name);
+        let is_bad = check_stem(report, "the component name", name);
         if !is_bad && !twice.contains(name.value.as_str()) {
-            sound.insert(&name.value);
+            valid_names.insert(&name.value);
         }
     }
 
     // The parts of a component with a wrong name would only repeat the finding.
     let groups = view.groups();
-    let groups = groups.filter(|(component, _)| sound.contains(name_of(*component)));
+    let groups = groups.filter(|(component, _)| valid_names.contains(name_of(*component)));
     let mut parts: Vec<((&str, &Name), &Setting<Name>)> = Vec::new();
     for (component, group) in groups {
         let owner = &component.meta().name;
@@ -115,7 +115,7 @@ fn names(view: &View<'_>, report: &mut Report) {
             let title = format!("the group name `{name}` is too long, with {length} characters");
             let max = format!("at most {GROUP_MAX} are allowed");
             report.push(
-                NAMES
+                NAMES_RULE
                     .error(title)
                     .primary(owner.origin.clone(), max)
                     .help("give the component a shorter name"),
@@ -127,23 +127,23 @@ fn names(view: &View<'_>, report: &mut Report) {
     }
     // The parts of two components may conflict many times; only the first conflict is reported.
     let mut reported: BTreeSet<Vec<&Name>> = BTreeSet::new();
-    for ((what, name), owners) in shared(parts) {
+    for ((what, name), owners) in group_by_shared_key(parts) {
         if !reported.insert(owners.iter().map(|owner| &owner.value).collect()) {
             continue;
         }
-        let finding = NAMES.error(format!("{} {what}s have the name `{name}`", owners.len()));
+        let finding = NAMES_RULE.error(format!("{} {what}s have the name `{name}`", owners.len()));
         let mut seen: BTreeSet<&Name> = BTreeSet::new();
         let distinct = owners.iter().filter(|owner| seen.insert(&owner.value));
         let places = distinct.map(|owner| {
             let text = format!("`{}` has a {what} with this name", owner.value);
             (&owner.origin, text)
         });
-        report.push(at_each(finding, places).help("give one of the components another name"));
+        report.push(label_origins(finding, places).help("give one of the components another name"));
     }
 }
 
 /// Whether the name that a constructor was given is valid.
-fn has_name(refused: &[Refused]) -> bool {
+fn has_valid_name(refused: &[Refused]) -> bool {
     refused.iter().all(|refused| refused.option != "new")
 }
 
@@ -153,10 +153,10 @@ fn check_unique<'v>(
     what: &str,
     named: impl Iterator<Item = (&'v str, &'v Origin)>,
 ) -> BTreeSet<&'v str> {
-    let twice = shared(named);
+    let twice = group_by_shared_key(named);
     for (name, origins) in &twice {
         let title = format!("{what} `{name}` is described {} times", origins.len());
-        let mut finding = NAMES.error(title);
+        let mut finding = NAMES_RULE.error(title);
         for (index, origin) in origins.iter().enumerate() {
             let text = match index {
                 0 => "described here",
@@ -170,14 +170,14 @@ fn check_unique<'v>(
 }
 
 /// Checks the prefix of the cluster's name, or the name itself if it has no prefix.
-fn prefix(view: &View<'_>, report: &mut Report) {
+fn check_prefix(view: &View<'_>, report: &mut Report) {
     let cluster = &view.cluster.known_as().value;
     let Some(Setting { value, origin }) = &view.cluster.prefix else {
         return;
     };
     let name = cluster.as_str();
     let (title, why, help) = match value {
-        Prefix::Word(word) if word.as_str().len() > PREFIX_MAX || starts_with_digit(word) => (
+        Prefix::Custom(word) if word.as_str().len() > PREFIX_MAX || starts_with_digit(word) => (
             format!("the prefix `{word}` is too long or begins with a digit"),
             "namespaces, labels and variables begin with it",
             format!("write at most {PREFIX_MAX} characters, the first of them a letter"),
@@ -187,13 +187,18 @@ fn prefix(view: &View<'_>, report: &mut Report) {
             "a namespace, an nftables table or a Compose project already has this name",
             "give the cluster another name, or a prefix: `.prefix(\"acme\")`".to_owned(),
         ),
-        Prefix::Lurus | Prefix::Word(_) | Prefix::Nothing => return,
+        Prefix::Lurus | Prefix::Custom(_) | Prefix::Nothing => return,
     };
-    report.push(NAMES.error(title).primary(origin.clone(), why).help(help));
+    report.push(
+        NAMES_RULE
+            .error(title)
+            .primary(origin.clone(), why)
+            .help(help),
+    );
 }
 
 /// Reports the name of a cluster or a component if names that are derived from it would be invalid.
-fn stem(report: &mut Report, what: &str, name: &Setting<Name>) -> bool {
+fn check_stem(report: &mut Report, what: &str, name: &Setting<Name>) -> bool {
     let text = name.value.as_str();
     let length = text.len();
     let why = if starts_with_digit(&name.value) {
@@ -204,7 +209,7 @@ fn stem(report: &mut Report, what: &str, name: &Setting<Name>) -> bool {
         return false;
     };
     report.push(
-        NAMES.error(format!("{what} `{text}` is not allowed"))
+        NAMES_RULE.error(format!("{what} `{text}` is not allowed"))
             .primary(name.origin.clone(), why)
             .note("members, volumes and secrets are named after it, and their names have at most 63 characters")
             .help(format!("write a name of at most {STEM_MAX} characters that begins with a letter")),
@@ -218,14 +223,14 @@ fn starts_with_digit(name: &Name) -> bool {
 
 fn all_refused<'v>(view: &'v View<'_>) -> impl Iterator<Item = &'v Refused> {
     let components = view.declared.iter();
-    let of_components = components.flat_map(|(component, _)| component.refused());
-    view.cluster.refused.iter().chain(of_components)
+    let component_refusals = components.flat_map(|(component, _)| component.refused());
+    view.cluster.refused.iter().chain(component_refusals)
 }
 
-fn twice(view: &View<'_>, report: &mut Report) {
+fn check_repeated_setters(view: &View<'_>, report: &mut Report) {
     for second in all_refused(view) {
         report.extend(second.replaces.as_ref().map(|first| {
-            TWICE
+            REPEATED_SETTER_RULE
                 .error(format!(
                     "`.{}(…)` is set twice, and only one value can count",
                     second.option
@@ -237,14 +242,14 @@ fn twice(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn refused(view: &View<'_>, report: &mut Report) {
+fn check_rejected_values(view: &View<'_>, report: &mut Report) {
     for refused in all_refused(view).filter(|refused| refused.replaces.is_none()) {
         let (option, text) = (refused.option, refused.text.escape_debug());
         let (what, why) = match may_be_secret(refused) {
-            true => ("this text".to_owned(), without_text(refused)),
+            true => ("this text".to_owned(), redacted_reason(refused)),
             false => (format!("`{text}`"), refused.why.clone()),
         };
-        let finding = REFUSED.error(format!("`{option}` does not accept {what}"));
+        let finding = REJECTED_VALUE_RULE.error(format!("`{option}` does not accept {what}"));
         let finding = finding.primary(refused.origin.clone(), why);
         // Beside the name of a variable stands its value.
         report.push(match option == "env" || may_be_secret(refused) {
@@ -255,7 +260,7 @@ fn refused(view: &View<'_>, report: &mut Report) {
 }
 
 /// The longest text that a finding repeats, in bytes. No name or number is longer, but a key or a whole file is.
-const REPEATED: usize = 100;
+const MAX_QUOTED_BYTES: usize = 100;
 
 /// Whether a refused text may be a password or a key, which a finding would put into the log of a build.
 fn may_be_secret(Refused { option, text, .. }: &Refused) -> bool {
@@ -272,11 +277,11 @@ fn may_be_secret(Refused { option, text, .. }: &Refused) -> bool {
         let is_name = |c: char| c.is_alphanumeric() || " _-.".contains(c);
         is_mixed && has(char::is_ascii_digit) || !text.chars().all(is_name)
     };
-    has_login || is_value || text.len() > REPEATED
+    has_login || is_value || text.len() > MAX_QUOTED_BYTES
 }
 
 /// Why a text was refused, without the text and the parts of it that the reason quotes.
-fn without_text(Refused { text, why, .. }: &Refused) -> String {
+fn redacted_reason(Refused { text, why, .. }: &Refused) -> String {
     let text = text.escape_debug().to_string();
     let why = why.replace(&format!("`{text}`"), "this text");
     let parts = why.split('`').enumerate().map(|(index, part)| {

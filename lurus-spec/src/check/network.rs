@@ -3,16 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use crate::check::{MAX_LISTED, endpoint_in, range_with, shared};
-use crate::component::{Check, Declaration, Reach, Rule, View, at_each, name_of, ticked};
+use crate::check::{MAX_LISTED, containing_range, find_endpoint, group_by_shared_key};
+use crate::component::{Check, Declaration, Reach, Rule, View, backticked, label_origins, name_of};
 use crate::literal::{Cidr, Ip, Name};
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::public::is_public;
 use crate::model::{Address, Host, HostRef, Network, NetworkRef, Setting};
 use crate::plan::ExternalClients;
 use crate::report::{Diagnostic, Origin, Report, nearest};
 
-pub(super) const ADDRESSES: Rule = Rule {
+pub(super) const ADDRESSES_RULE: Rule = Rule {
     code: "L0103",
     ensures: "Ensure every address lies in its network and is not the network, broadcast or gateway address.",
     explain: r"A host with an address outside its network cannot be reached: its neighbours send the packets for it to
@@ -24,10 +24,10 @@ Write an unused address in the network. If the network's `cidr` or `gateway` is 
 without a router needs no `gateway`. Further ranges of a network go into its `routed`, and the public address of a
 hosted server into `public` of that host.",
     source: "RFC 950; RFC 3021 for networks of two addresses; Docker Engine refuses a container on the gateway's address",
-    check: Check::Described(addresses),
+    check: Check::Described(check_addresses),
 };
 
-pub(super) const ADDRESS_ONCE: Rule = Rule {
+pub(super) const UNIQUE_ADDRESS_RULE: Rule = Rule {
     code: "L0104",
     ensures: "Ensure every address is used once, and no host has two addresses on one network.",
     explain: r"When two machines have the same address, traffic goes to whichever answered ARP last: connections break
@@ -36,10 +36,10 @@ listens on one address per network.
 
 Give each host one address of its own on each network.",
     source: "RFC 5227 (address conflicts)",
-    check: Check::Described(address_once),
+    check: Check::Described(check_unique_addresses),
 };
 
-pub(super) const OVERLAP: Rule = Rule {
+pub(super) const OVERLAP_RULE: Rule = Rule {
     code: "L0105",
     ensures: "Ensure networks do not overlap.",
     explain: r"When an address lies in two networks, there are two routes to it, and a host takes the first one that it
@@ -49,10 +49,10 @@ Give each network its own address range. Any private range works, including thos
 from which Docker allocates container networks: on a cluster's hosts, Docker gets a different range, which `L0910`
 checks.",
     source: "RFC 1812, 5.2.4.3: of several routes to an address the most specific one is taken",
-    check: Check::Described(overlap),
+    check: Check::Described(check_overlap),
 };
 
-pub(super) const LISTENING: Rule = Rule {
+pub(super) const LISTEN_NETWORK_RULE: Rule = Rule {
     code: "L0106",
     ensures: "Ensure every component has a network, and each of its hosts has an address on it.",
     explain: r"A member listens only on the address that its host has on the component's network. Peers and clients connect to that
@@ -60,10 +60,10 @@ address. The network is the component's own (`.network(…)`) or the cluster's (
 
 Set a network, give the host an address on it in `spec/*.toml`, or place the component on hosts that have one.",
     source: "the meaning of a member in a plan: it listens on exactly one network of its host",
-    check: Check::Described(listening),
+    check: Check::Described(check_listen_networks),
 };
 
-pub(super) const HANDLES: Rule = Rule {
+pub(super) const HANDLES_RULE: Rule = Rule {
     code: "L0107",
     ensures: "Ensure every host and network that a description uses belongs to the cluster's own inventory.",
     explain: r"Each site has its own hosts: `inventory::minimal::hosts::NODE_1` is a host of the site `minimal`. rustc knows that a
@@ -72,10 +72,10 @@ no address here.
 
 Use the handles from the module of the site that was passed to `Cluster::new`.",
     source: "the meaning of an inventory: one site",
-    check: Check::Described(handles),
+    check: Check::Described(check_handles),
 };
 
-pub(super) const OPERATORS: Rule = Rule {
+pub(super) const OPERATORS_RULE: Rule = Rule {
     code: "L0108",
     ensures: "Ensure operator networks are valid source ranges, so that the firewall does not lock operators out.",
     explain: r"If `.operators(…)` names networks, the firewall of every host accepts SSH from these networks only. Packets from other
@@ -85,10 +85,10 @@ firewall is loaded, operators cannot log in again.
 Name the network in which the operators or their jump host really are. Without `.operators(…)`, SSH stays open to
 everyone.",
     source: "RFC 6890 (special-purpose addresses), RFC 5771 (multicast)",
-    check: Check::Described(operators),
+    check: Check::Described(check_operators),
 };
 
-pub(super) const OPENED: Rule = Rule {
+pub(super) const OPEN_TO_RULE: Rule = Rule {
     code: "L0114",
     ensures: "Ensure a component is opened to a network only if it has clients, and the network is a valid source range.",
     explain: r#"`.open_to("10.9.0.0/16")` lets people and programs outside the cluster connect to the port that clients of
@@ -99,26 +99,26 @@ Name the network of the clients, on the component that they connect to. For Post
 `PgBouncer`, because they route to the current primary. `"0.0.0.0/0"` makes a public TCP service, such as mail or MQTT. On a
 store it gets a warning: scanners find such a port within hours."#,
     source: "the meaning of an endpoint; RFC 6890 (special-purpose addresses), RFC 5771 (multicast)",
-    check: Check::Described(opened),
+    check: Check::Described(check_open_to),
 };
 
 /// Addresses that packets from other machines never come from (RFC 6890, RFC 5771).
-const NOWHERE: [Cidr; 4] = [
+const INVALID_SOURCE_RANGES: [Cidr; 4] = [
     Cidr::containing(Ip::new(0, 0, 0, 0), 8),
     Cidr::containing(Ip::new(127, 0, 0, 0), 8),
     Cidr::containing(Ip::new(169, 254, 0, 0), 16),
     Cidr::containing(Ip::new(224, 0, 0, 0), 3),
 ];
 
-fn operators(view: &View<'_>, report: &mut Report) {
+fn check_operators(view: &View<'_>, report: &mut Report) {
     for Setting { value, origin } in &view.cluster.operators {
-        if let Some(nowhere) = range_with(&NOWHERE, value) {
+        if let Some(invalid_range) = containing_range(&INVALID_SOURCE_RANGES, value) {
             report.push(
-                OPERATORS
+                OPERATORS_RULE
                     .error(format!("operators cannot connect from {value}"))
                     .primary(
                         origin.clone(),
-                        format!("packets from other machines never come from {nowhere}"),
+                        format!("packets from other machines never come from {invalid_range}"),
                     )
                     .note("the firewall would accept SSH from there only, and logins from other machines would fail")
                     .help("name the network in which operators or their jump host are, such as `cidr!(\"10.9.0.0/24\")`"),
@@ -127,7 +127,7 @@ fn operators(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn opened(view: &View<'_>, report: &mut Report) {
+fn check_open_to(view: &View<'_>, report: &mut Report) {
     for (component, declaration) in &view.declared {
         let name = name_of(*component);
         for Setting { value, origin } in &component.meta().open_to {
@@ -138,7 +138,7 @@ fn opened(view: &View<'_>, report: &mut Report) {
                 .any(|opening| opening.from == from)
             {
                 report.push(
-                    OPENED
+                    OPEN_TO_RULE
                         .error(format!("`{name}` has no port that clients use"))
                         .primary(origin.clone(), "this opens nothing")
                         .help(
@@ -148,16 +148,16 @@ fn opened(view: &View<'_>, report: &mut Report) {
             }
             if value.prefix() == 0 && is_store(view, declaration) {
                 report.push(
-                    OPENED
+                    OPEN_TO_RULE
                         .warning(format!("`{name}` is open to the whole internet"))
                         .primary(origin.clone(), "everyone can connect and try to log in")
                         .help("name the network of its clients, such as `\"10.9.0.0/24\"`"),
                 );
             }
-            if let Some(nowhere) = range_with(&NOWHERE, value) {
-                let why = format!("packets from other machines never come from {nowhere}");
+            if let Some(invalid_range) = containing_range(&INVALID_SOURCE_RANGES, value) {
+                let why = format!("packets from other machines never come from {invalid_range}");
                 report.push(
-                    OPENED
+                    OPEN_TO_RULE
                         .error(format!("no client of `{name}` connects from {value}"))
                         .primary(origin.clone(), why)
                         .help(
@@ -176,20 +176,20 @@ fn is_store(view: &View<'_>, declaration: &Declaration) -> bool {
     let candidate =
         candidate.filter(|_| declaration.edge.is_none() && declaration.fronts.is_empty());
     let fronted = declaration.fronts.iter().map(|front| &front.endpoint);
-    let behind = candidate.and_then(|candidate| candidate.behind.as_ref());
+    let backend = candidate.and_then(|candidate| candidate.backend.as_ref());
     let further = fronted
-        .chain(behind)
-        .filter_map(|to| endpoint_in(&declared, to));
+        .chain(backend)
+        .filter_map(|to| find_endpoint(&declared, to));
     let mut reached = candidate.into_iter().chain(further);
     reached.any(|endpoint| endpoint.login.is_some() || endpoint.reach != Reach::Any)
 }
 
-fn addresses(view: &View<'_>, report: &mut Report) {
+fn check_addresses(view: &View<'_>, report: &mut Report) {
     let inventory = &view.cluster.inventory;
     for network in inventory.networks() {
         if network.ranges().any(|range| range.prefix() == 0) {
             report.push(
-                ADDRESSES
+                ADDRESSES_RULE
                     .error(format!(
                         "network {} cannot be the whole internet",
                         network.name
@@ -203,8 +203,11 @@ fn addresses(view: &View<'_>, report: &mut Report) {
                     )),
             );
         }
-        if let Some(why) = network.router().and_then(|ip| misplaced(network, ip)) {
-            let finding = ADDRESSES
+        if let Some(why) = network
+            .router()
+            .and_then(|ip| invalid_address_reason(network, ip))
+        {
+            let finding = ADDRESSES_RULE
                 .error(format!("the gateway {} {why}", network.gateway))
                 .primary(network.gateway_origin.clone(), format!("the gateway {why}"))
                 .help(format!(
@@ -222,24 +225,26 @@ fn addresses(view: &View<'_>, report: &mut Report) {
             report.extend(address_of(host, address, &networks));
         }
         for nat in host.public_addresses() {
-            if nat.is_translated && !is_public(nat.ip) {
-                report.push(ADDRESSES.error(format!("{} cannot be the public address of {}", nat.ip, host.name))
+            if nat.is_nat && !is_public(nat.ip) {
+                report.push(ADDRESSES_RULE.error(format!("{} cannot be the public address of {}", nat.ip, host.name))
 .primary(nat.origin, "the internet does not reach this")
 .help("write the public address that the provider's console shows for the host"));
             }
         }
         if let Some(Setting { value, origin }) = &host.public
-            && let Some(nowhere) = NOWHERE.iter().find(|range| range.contains(*value))
+            && let Some(invalid_range) = INVALID_SOURCE_RANGES
+                .iter()
+                .find(|range| range.contains(*value))
         {
             report.push(
-                ADDRESSES
+                ADDRESSES_RULE
                     .error(format!(
                         "{value} cannot be the public address of {}",
                         host.name
                     ))
                     .primary(
                         origin.clone(),
-                        format!("no client can connect to {nowhere}"),
+                        format!("no client can connect to {invalid_range}"),
                     )
                     .help("write the public address that `ip -4 address` shows on the host"),
             );
@@ -270,19 +275,19 @@ fn address_of(
             None => declare,
         };
         return Some(
-            ADDRESSES
+            ADDRESSES_RULE
                 .error(format!("{name} has address {ip} on unknown network {on}"))
                 .primary(address.origin.clone(), "this network is not declared")
                 .help(help),
         );
     };
     let finding = |why: String, or: &str| {
-        ADDRESSES
+        ADDRESSES_RULE
             .error(format!("address {ip} of {name} {why}"))
             .primary(address.origin.clone(), why)
             .help(format!("write an unused address of {}{or}", network.cidr))
     };
-    if let Some(why) = misplaced(network, ip) {
+    if let Some(why) = invalid_address_reason(network, ip) {
         let or = match network.local_subnet(ip) {
             Some(_) => String::new(),
             None => format!(", {OUT_OF_RANGE_HELP}"),
@@ -297,7 +302,7 @@ fn address_of(
 }
 
 /// The reason why nothing on this network can have the address.
-fn misplaced(network: &Network, ip: Ip) -> Option<String> {
+fn invalid_address_reason(network: &Network, ip: Ip) -> Option<String> {
     let name = &network.name;
     let Some(cidr) = network.local_subnet(ip) else {
         return Some(format!("is outside network {name}"));
@@ -317,7 +322,7 @@ fn misplaced(network: &Network, ip: Ip) -> Option<String> {
     }
 }
 
-fn address_once(view: &View<'_>, report: &mut Report) {
+fn check_unique_addresses(view: &View<'_>, report: &mut Report) {
     let hosts = || view.cluster.inventory.hosts().iter();
     for host in hosts() {
         let mut on: BTreeMap<&Name, &Address> = BTreeMap::new();
@@ -330,7 +335,7 @@ fn address_once(view: &View<'_>, report: &mut Report) {
             let title = format!("{name} has two addresses on network {network}");
             let unused = "the second address, which would not be used";
             report.push(
-                ADDRESS_ONCE
+                UNIQUE_ADDRESS_RULE
                     .error(title)
                     .primary(first.origin.clone(), "the first address")
                     .primary(address.origin.clone(), unused)
@@ -352,9 +357,9 @@ fn address_once(view: &View<'_>, report: &mut Report) {
         own.chain(public)
             .map(move |(ip, network, origin)| (ip, (host, network, origin)))
     });
-    for (ip, owners) in shared(addresses) {
-        let hosts = listed(owners.iter().map(|(host, ..)| &host.name));
-        let finding = ADDRESS_ONCE.error(format!("address {ip} is assigned to {hosts}"));
+    for (ip, owners) in group_by_shared_key(addresses) {
+        let hosts = format_list(owners.iter().map(|(host, ..)| &host.name));
+        let finding = UNIQUE_ADDRESS_RULE.error(format!("address {ip} is assigned to {hosts}"));
         let help = match owners.iter().any(|(_, network, _)| network.is_none()) {
             true => {
                 "write as `public` an address that only this host has, and that is not among its `addresses`"
@@ -365,23 +370,23 @@ fn address_once(view: &View<'_>, report: &mut Report) {
             Some(network) => (origin, format!("{} on network {network}", host.name)),
             None => (origin, format!("the public address of {}", host.name)),
         });
-        report.push(at_each(finding, places).help(help));
+        report.push(label_origins(finding, places).help(help));
     }
 }
 
-fn overlap(view: &View<'_>, report: &mut Report) {
+fn check_overlap(view: &View<'_>, report: &mut Report) {
     let networks = view.cluster.inventory.networks();
     let range = |network: &Network| format!("{} is {}", network.name, network.cidr);
     for (index, first) in networks.iter().enumerate() {
         let others = networks[index + 1..].iter();
-        let meets = |second: &&Network| {
+        let overlaps = |second: &&Network| {
             let mut ranges = first.ranges();
             ranges.any(|range| second.ranges().any(|other| range.overlaps(&other)))
         };
-        for second in others.filter(meets) {
+        for second in others.filter(overlaps) {
             let title = format!("networks {} and {} overlap", first.name, second.name);
             report.push(
-                OVERLAP
+                OVERLAP_RULE
                     .error(title)
                     .primary(first.cidr_origin.clone(), range(first))
                     .primary(second.cidr_origin.clone(), range(second))
@@ -391,7 +396,7 @@ fn overlap(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn listening(view: &View<'_>, report: &mut Report) {
+fn check_listen_networks(view: &View<'_>, report: &mut Report) {
     let mut without: BTreeMap<&Name, &Origin> = BTreeMap::new();
     let mut missing: BTreeMap<(&Name, NetworkRef), (&Origin, BTreeSet<HostRef>)> = BTreeMap::new();
     for (component, _, member) in view.members() {
@@ -414,8 +419,11 @@ fn listening(view: &View<'_>, report: &mut Report) {
     }
     if !without.is_empty() {
         let cluster = &view.cluster.name.origin;
-        let mut finding = LISTENING
-            .error(format!("no network is set for {}", ticked(without.keys())))
+        let mut finding = LISTEN_NETWORK_RULE
+            .error(format!(
+                "no network is set for {}",
+                backticked(without.keys())
+            ))
             .primary(cluster.clone(), "the cluster has no network");
         for (name, origin) in without.into_iter().take(MAX_LISTED) {
             finding = finding.secondary(origin.clone(), format!("`{name}` has no network either"));
@@ -425,9 +433,9 @@ fn listening(view: &View<'_>, report: &mut Report) {
         ));
     }
     for ((component, network), (origin, hosts)) in missing {
-        let on = listed(&hosts);
+        let on = format_list(&hosts);
         let title = format!("`{component}` on {on} has no address on network {network}");
-        let mut finding = LISTENING
+        let mut finding = LISTEN_NETWORK_RULE
             .error(title)
             .primary(origin.clone(), format!("`{component}` is placed here"));
         let hosts = hosts.into_iter().take(MAX_LISTED);
@@ -440,15 +448,21 @@ fn listening(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn handles(view: &View<'_>, report: &mut Report) {
+fn check_handles(view: &View<'_>, report: &mut Report) {
     let (cluster, inventory) = (view.cluster, view.site.inventory);
     let metas = || view.declared.iter().map(|(component, _)| component.meta());
-    let networks = cluster.network.iter().chain(&cluster.trusted);
+    let networks = cluster.network.iter().chain(&cluster.trusted_networks);
     for network in networks.chain(metas().filter_map(|meta| meta.network.as_ref())) {
         if inventory.network(network.value).is_none() {
             let known = inventory.networks().iter().map(|known| known.name.as_str());
             let name = network.value.name();
-            report.push(foreign("network", name, &network.origin, view, known));
+            report.push(foreign_handle_finding(
+                "network",
+                name,
+                &network.origin,
+                view,
+                known,
+            ));
         }
     }
     let placed = metas().filter_map(|meta| meta.on.as_ref());
@@ -459,11 +473,17 @@ fn handles(view: &View<'_>, report: &mut Report) {
     let unknown = hosts.filter(|(host, _)| inventory.host(*host).is_none());
     for (host, origin) in unknown.collect::<BTreeSet<(HostRef, &Origin)>>() {
         let known = inventory.hosts().iter().map(|host| host.name.as_str());
-        report.push(foreign("host", host.name(), origin, view, known));
+        report.push(foreign_handle_finding(
+            "host",
+            host.name(),
+            origin,
+            view,
+            known,
+        ));
     }
 }
 
-fn foreign<'n>(
+fn foreign_handle_finding<'n>(
     what: &str,
     name: &str,
     origin: &Origin,
@@ -478,7 +498,7 @@ fn foreign<'n>(
         }
     };
     let title = format!("{what} `{name}` does not belong to cluster `{cluster}`");
-    HANDLES
+    HANDLES_RULE
         .error(title)
         .primary(origin.clone(), format!("uses {what} `{name}`"))
         .secondary(

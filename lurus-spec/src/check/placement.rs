@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::{Check, Group, GroupMember, Quorum, Rule, View, at_each, ticked};
+use crate::component::{Check, Group, GroupMember, Quorum, Rule, View, backticked, label_origins};
 use crate::literal::Name;
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::HostRef;
 use crate::report::{Diagnostic, Origin, Report};
 
-pub(super) const QUORUM_SIZE: Rule = Rule {
+pub(super) const QUORUM_SIZE_RULE: Rule = Rule {
     code: "L0201",
     ensures: "Ensure a quorum has 3, 5 or 7 members, or a single one in a cluster without failover.",
     explain: r"A quorum keeps working while a majority of them is alive. A majority of 3 is 2, and a majority of 4 is 3:
@@ -19,10 +19,10 @@ benefit.
 Place the component on 3 hosts (one may be lost), on 5 (two) or on 7 (three). A single member is lost with its host; if
 that is acceptable, call `.without_failover()` on the cluster.",
     source: "etcd, FAQ: why an odd number of members, and what is the maximum; Raft (Ongaro 2014)",
-    check: Check::Described(quorum_size),
+    check: Check::Described(check_quorum_size),
 };
 
-pub(super) const QUORUM_SPREAD: Rule = Rule {
+pub(super) const QUORUM_SPREAD_RULE: Rule = Rule {
     code: "L0202",
     ensures: "Ensure the members of a quorum run on different hosts, and warn when one of three zones holds their majority.",
     explain: r"Two voters on one host are lost together, so a group of three may not survive the loss of a single host.
@@ -32,10 +32,10 @@ shows that no zone may be lost. A third zone, even with one small host, would ch
 
 Use a different host for every member, and hosts in three zones where there are three.",
     source: "etcd, FAQ: failure tolerance; Raft (Ongaro 2014)",
-    check: Check::Described(quorum_spread),
+    check: Check::Described(check_quorum_spread),
 };
 
-pub(super) const PLACEMENT: Rule = Rule {
+pub(super) const PLACEMENT_RULE: Rule = Rule {
     code: "L0203",
     ensures: "Ensure every component is placed on a host.",
     explain: r"A component without a host has no members: no files are generated for it, and components that need it have nothing to
@@ -52,7 +52,7 @@ fn voters<'v>(view: &'v View<'_>) -> impl Iterator<Item = (&'v Group, Quorum)> {
         .filter_map(|(_, group)| group.quorum.map(|quorum| (group, quorum)))
 }
 
-fn quorum_size(view: &View<'_>, report: &mut Report) {
+fn check_quorum_size(view: &View<'_>, report: &mut Report) {
     for (group, quorum) in voters(view) {
         let count = group.members.len();
         // `L0203` reports components without members.
@@ -77,7 +77,7 @@ fn quorum_size(view: &View<'_>, report: &mut Report) {
             ),
             _ => ("members", "place it on 3, 5 or 7 hosts"),
         };
-        let finding = QUORUM_SIZE.error(format!(
+        let finding = QUORUM_SIZE_RULE.error(format!(
             "`{}` has {count} {members}, but {} needs 3, 5 or 7",
             group.name, quorum.of
         ));
@@ -85,7 +85,7 @@ fn quorum_size(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn quorum_spread(view: &View<'_>, report: &mut Report) {
+fn check_quorum_spread(view: &View<'_>, report: &mut Report) {
     let all = view.site.inventory.hosts().iter();
     let all_zones: BTreeSet<&Name> = all.filter_map(|host| host.zone.as_ref()).collect();
     for (group, quorum) in voters(view) {
@@ -100,21 +100,21 @@ fn quorum_spread(view: &View<'_>, report: &mut Report) {
         }
         let (all, of) = (group.members.len(), quorum.of);
         let majority = all / 2 + 1;
-        let stops = |lost: usize| all - lost < majority;
+        let loses_quorum = |lost: usize| all - lost < majority;
         let mut is_spread = true;
         for (host, members) in hosts.iter().filter(|(_, members)| members.len() > 1) {
             is_spread = false;
-            let names = ticked(members.iter().map(|member| &member.name));
-            let finding = QUORUM_SPREAD.error(format!("{names} are on the same host, {host}"));
+            let names = backticked(members.iter().map(|member| &member.name));
+            let finding = QUORUM_SPREAD_RULE.error(format!("{names} are on the same host, {host}"));
             let lost = members.len();
-            let note = if stops(lost) {
-                let left = all - lost;
-                format!("losing {host} leaves {left} of {all} members: {of} has no majority")
+            let note = if loses_quorum(lost) {
+                let survivors = all - lost;
+                format!("losing {host} leaves {survivors} of {all} members: {of} has no majority")
             } else {
                 format!("{of} loses {lost} members at once if {host} is lost")
             };
             report.push(
-                share(finding, members)
+                label_placements(finding, members)
                     .note(note)
                     .help("use a different host for each member"),
             );
@@ -124,12 +124,15 @@ fn quorum_spread(view: &View<'_>, report: &mut Report) {
         if !is_spread || all_zones.len() < 3 || all < 3 {
             continue;
         }
-        for (zone, members) in zones.iter().filter(|(_, members)| stops(members.len())) {
+        for (zone, members) in zones
+            .iter()
+            .filter(|(_, members)| loses_quorum(members.len()))
+        {
             let finding =
-                QUORUM_SPREAD.warning(format!("losing zone {zone} stops `{}`", group.name));
-            let (here, zones) = (members.len(), listed(&all_zones));
+                QUORUM_SPREAD_RULE.warning(format!("losing zone {zone} stops `{}`", group.name));
+            let (here, zones) = (members.len(), format_list(&all_zones));
             report.push(
-                share(finding, members)
+                label_placements(finding, members)
                     .note(format!(
                         "zone {zone} holds {here} of {all} members, and {of} needs {majority} of them alive"
                     ))
@@ -140,14 +143,15 @@ fn quorum_spread(view: &View<'_>, report: &mut Report) {
 }
 
 /// Adds a label for each place where the members were placed; members that were placed together share one label.
-fn share(finding: Diagnostic, members: &[&GroupMember]) -> Diagnostic {
+fn label_placements(finding: Diagnostic, members: &[&GroupMember]) -> Diagnostic {
     let mut places: BTreeMap<&Origin, Vec<&Name>> = BTreeMap::new();
     for member in members {
         places.entry(&member.origin).or_default().push(&member.name);
     }
     let places = places.into_iter();
-    let places = places.map(|(origin, names)| (origin, format!("{} placed here", ticked(names))));
-    at_each(finding, places)
+    let places =
+        places.map(|(origin, names)| (origin, format!("{} placed here", backticked(names))));
+    label_origins(finding, places)
 }
 
 fn check_placement(view: &View<'_>, report: &mut Report) {
@@ -158,7 +162,7 @@ fn check_placement(view: &View<'_>, report: &mut Report) {
         }
         let meta = component.meta();
         let name = &meta.name.value;
-        let finding = PLACEMENT.error(format!("`{name}` has no host"));
+        let finding = PLACEMENT_RULE.error(format!("`{name}` has no host"));
         report.push(
             match &meta.on {
                 Some(on) => finding.primary(on.origin.clone(), "this list has no host"),

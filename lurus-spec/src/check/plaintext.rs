@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::check::endpoint_in;
+use crate::check::find_endpoint;
 use crate::component::monitoring::ObserverTarget;
 use crate::component::{
     Declaration, Declarations, EndpointRef, Group, ProxyChoice, Reach, Site, Speaks, Transport,
@@ -52,7 +52,7 @@ pub(crate) fn plaintext_connections<'v>(
         fronts.entry(&front.endpoint).or_insert(&front.group);
     }
     let mut crossing: BTreeMap<NetworkRef, BTreeSet<PlaintextConnection<'v>>> = BTreeMap::new();
-    let mut say = |kind, from, to: &'v Group, origin, avoidable| {
+    let mut record_connection = |kind, from, to: &'v Group, origin, avoidable| {
         let networks = to.members.iter().filter_map(|member| member.network);
         for network in networks.collect::<BTreeSet<_>>() {
             let connection = PlaintextConnection {
@@ -67,15 +67,15 @@ pub(crate) fn plaintext_connections<'v>(
     };
     for (component, declaration) in declared {
         for group in &declaration.groups {
-            let talks = !group.peer_ports.is_empty() && groups[&group.name].1.len() > 1;
-            if talks && !site.encryption(component).is_used() {
+            let has_peer_traffic = !group.peer_ports.is_empty() && groups[&group.name].1.len() > 1;
+            if has_peer_traffic && !site.encryption(component).clients_use_tls() {
                 let (origin, avoidable) =
                     (&group.members[0].origin, declaration.speaks == Speaks::Tls);
-                say(Kind::Consensus, &group.name, group, origin, avoidable);
+                record_connection(Kind::Consensus, &group.name, group, origin, avoidable);
             }
         }
         for need in &declaration.needs {
-            let Some(endpoint) = endpoint_in(declared, &need.endpoint) else {
+            let Some(endpoint) = find_endpoint(declared, &need.endpoint) else {
                 continue;
             };
             // A proxy connects to every member behind it, also if one is on its own host.
@@ -100,16 +100,16 @@ pub(crate) fn plaintext_connections<'v>(
                 }
                 Reach::Any | Reach::Role | Reach::Each => from.union(at).count() > 1,
             };
-            let cannot = declaration.speaks == Speaks::Plain;
+            let lacks_tls = declaration.speaks == Speaks::Plain;
             let is_plain = endpoint.transport == Transport::Plaintext
-                || (cannot && endpoint.transport.is_of_cluster());
+                || (lacks_tls && endpoint.transport.uses_cluster_ca());
             if crosses && is_plain {
                 let store = &need.endpoint.component;
-                let avoidable = !cannot
+                let avoidable = !lacks_tls
                     && declared[store].speaks == Speaks::Tls
-                    && !site.encryption(store).is_used();
+                    && !site.encryption(store).clients_use_tls();
                 let kind = endpoint.login.as_ref().map_or(Kind::Query, |_| Kind::Login);
-                say(kind, &need.group, to, &need.origin, avoidable);
+                record_connection(kind, &need.group, to, &need.origin, avoidable);
             }
         }
         let observers = declaration.observers.iter();
@@ -121,7 +121,7 @@ pub(crate) fn plaintext_connections<'v>(
                     && !to.tls_ports.contains(&metrics.port)
                     && from.union(at).nth(1).is_some()
                 {
-                    say(Kind::Scrape, &collector.name, to, &first.origin, false);
+                    record_connection(Kind::Scrape, &collector.name, to, &first.origin, false);
                 }
             }
         }

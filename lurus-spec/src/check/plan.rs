@@ -26,25 +26,25 @@ use crate::report::{Diagnostic, Origin, Report};
 
 /// The rules of plans, by code.
 pub const RULES: &[Rule] = &[
-    public::SERVED,
-    reference::SECRETS,
-    disk::DISK,
-    open_files::FILES,
-    storage::STOP,
-    storage::PUSHED,
-    variant::VARIANT,
-    unsupported::UNMET,
-    unsupported::OMITTED,
-    members::MEMBERS,
-    reference::SYMBOLS,
-    reference::ORDER,
-    members::FLOWS,
-    declarations::MATCHES_DECLARATION,
-    storage::MOUNTS,
-    storage::BUILDS,
-    text::CARRIED,
-    kernel::KERNEL,
-    schedule::EVERY_DAY,
+    public::PUBLIC_ADDRESS_RULE,
+    reference::SECRETS_RULE,
+    disk::DISK_RULE,
+    open_files::OPEN_FILES_RULE,
+    storage::GRACE_PERIOD_RULE,
+    storage::PUSHED_IMAGES_RULE,
+    variant::IMAGE_VARIANT_RULE,
+    unsupported::UNSUPPORTED_SETTING_RULE,
+    unsupported::OMITTED_FEATURE_RULE,
+    members::MEMBERS_RULE,
+    reference::SYMBOLS_RULE,
+    reference::TASK_ORDER_RULE,
+    members::FLOWS_RULE,
+    declarations::DECLARATION_RULE,
+    storage::MOUNTS_RULE,
+    storage::BUILDS_RULE,
+    text::CONTROL_CHARACTERS_RULE,
+    kernel::KERNEL_SETTINGS_RULE,
+    schedule::DST_GAP_RULE,
 ];
 
 /// Runs every rule of plans.
@@ -60,7 +60,7 @@ pub fn check(plan: &Plan) -> Report {
 }
 
 /// Workloads by name. If two have the same name, the first one counts, as in [`Plan::workload`].
-fn by_name(plan: &Plan) -> BTreeMap<&Name, &Workload> {
+fn workloads_by_name(plan: &Plan) -> BTreeMap<&Name, &Workload> {
     let workloads = plan.workloads.iter().rev();
     workloads
         .map(|workload| (&workload.name, workload))
@@ -68,7 +68,7 @@ fn by_name(plan: &Plan) -> BTreeMap<&Name, &Workload> {
 }
 
 /// An error about a workload, at its place.
-fn broken(rule: &Rule, workload: &Workload, title: String) -> Diagnostic {
+fn workload_error(rule: &Rule, workload: &Workload, title: String) -> Diagnostic {
     let part = format!("a part of `{}`", workload.component);
     rule.error(title).primary(origin(workload), part)
 }

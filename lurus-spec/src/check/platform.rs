@@ -1,14 +1,14 @@
 //! Checks of components that are left to a platform, and of the components that need them.
 
-use crate::check::reference::wishes;
-use crate::check::{endpoint_in, target_named};
+use crate::check::reference::required_endpoints;
+use crate::check::{find_endpoint, target_named};
 use crate::component::{Check, Component, Reach, Rule, View, name_of};
 use crate::literal::Name;
 use crate::model::Omitted;
 use crate::plan::PlatformService;
 use crate::report::Report;
 
-pub(super) const ANSWERED: Rule = Rule {
+pub(super) const DELEGATED_NEED_RULE: Rule = Rule {
     code: "L0906",
     ensures: "Ensure no component needs one that a target leaves to its platform, unless the platform serves its clients.",
     explain: r#"If a target's platform already does a component's job, the target leaves the component out: `k3s` has no Consul,
@@ -20,10 +20,10 @@ On that target, leave out the components that need it, or keep it:
 
     cluster.keep(&consul, "k3s");"#,
     source: "the meaning of a need, and of `PlatformService`: `lurus-spec/src/plan/platform_service.rs`",
-    check: Check::Described(answered),
+    check: Check::Described(check_delegated_needs),
 };
 
-pub(super) const RETAINED: Rule = Rule {
+pub(super) const RETAINED_RULE: Rule = Rule {
     code: "L0907",
     ensures: "Ensure every component that is kept on a target would otherwise be left to its platform.",
     explain: r#"`cluster.keep(&consul, "k3s")` keeps a component on a target whose platform would otherwise do its job. If the
@@ -35,7 +35,7 @@ Remove the line."#,
     check: Check::Described(check_retained),
 };
 
-pub(super) const ROUTABLE: Rule = Rule {
+pub(super) const ROUTABLE_RULE: Rule = Rule {
     code: "L0908",
     ensures: "Ensure a platform that routes clients by role knows which member holds each role that is needed.",
     explain: r#"If the platform routes clients to the member that holds a role, the load balancer in the description is
@@ -54,7 +54,7 @@ fn check_routable(view: &View<'_>, report: &mut Report) {
     let Some(on) = view.site.platform else {
         return;
     };
-    if !view.site.does(PlatformService::Balancing) {
+    if !view.site.platform_provides(PlatformService::Balancing) {
         return;
     }
     let by_name = view.by_name();
@@ -62,7 +62,7 @@ fn check_routable(view: &View<'_>, report: &mut Report) {
     for (component, declaration) in &view.declared {
         for need in &declaration.needs {
             let wanted = &need.endpoint;
-            let endpoint = endpoint_in(&by_name, wanted);
+            let endpoint = find_endpoint(&by_name, wanted);
             let known = endpoint.is_none_or(|endpoint| match endpoint.reach {
                 Reach::Role => endpoint.role_holder.is_some() || fronts.contains(wanted),
                 Reach::Each | Reach::Any => true,
@@ -74,7 +74,7 @@ fn check_routable(view: &View<'_>, report: &mut Report) {
             let mut all = view.cluster.components.iter();
             let balancer =
                 all.find(|other| other.platform_service() == Some(PlatformService::Balancing));
-            let finding = ROUTABLE.error(format!("`{target}` does not know which member is `{}` of `{}`", wanted.endpoint, wanted.component),
+            let finding = ROUTABLE_RULE.error(format!("`{target}` does not know which member is `{}` of `{}`", wanted.endpoint, wanted.component),
             )
             .primary(need.origin.clone(), format!("`{}` needs it", name_of(*component)))
             .note("the load balancer is left out on this target, and the members do not report their roles to the platform");
@@ -92,19 +92,19 @@ fn keep_advice(component: &Name, target: &str) -> String {
     format!("write `cluster.keep(&{variable}, \"{target}\")`")
 }
 
-fn answered(view: &View<'_>, report: &mut Report) {
+fn check_delegated_needs(view: &View<'_>, report: &mut Report) {
     let Some(on) = view.site.platform else {
         return;
     };
-    for (component, wanted, origin) in wishes(view) {
+    for (component, wanted, origin) in required_endpoints(view) {
         let left = &wanted.component;
         let Some(duty) = view.site.platform_provided(left) else {
             continue;
         };
         let (name, endpoint, target) = (name_of(component), &wanted.endpoint, on.platform.name());
-        let does = duty.says();
+        let does = duty.description();
         report.push(
-            ANSWERED
+            DELEGATED_NEED_RULE
                 .error(format!(
                     "`{name}` needs `{endpoint}` of `{left}`, which `{target}` leaves to its platform"
                 ))
@@ -125,8 +125,11 @@ fn check_retained(view: &View<'_>, report: &mut Report) {
     let cluster = view.cluster;
     for (name, target) in &cluster.retained_components {
         let on = &target.value;
-        let finding =
-            |title: String, why: &str| RETAINED.error(title).primary(target.origin.clone(), why);
+        let finding = |title: String, why: &str| {
+            RETAINED_RULE
+                .error(title)
+                .primary(target.origin.clone(), why)
+        };
         let mut all = cluster.components.iter().map(AsRef::as_ref);
         let component: Option<&dyn Component> = all.find(|other| name_of(*other) == name);
         // `L0111` reports targets that do not exist.

@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::check::shared;
-use crate::component::{Check, Rule, View, at_each};
+use crate::check::group_by_shared_key;
+use crate::component::{Check, Rule, View, label_origins};
 use crate::literal::{Name, OpenPort, Port};
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::{Host, HostRef};
 use crate::plan::PortName;
 use crate::report::{Origin, Report};
 
-pub(super) const ONE_LISTENER: Rule = Rule {
+pub(super) const PORT_CONFLICT_RULE: Rule = Rule {
     code: "L0301",
     ensures: "Ensure only one member listens on each port of a host's address, derived ports included.",
     explain: r"When two programs bind the same port of one address, the second does not start (`Address already in use`).
@@ -23,10 +23,10 @@ settings. If it points at a component's name instead, the port is the product's 
 If the image of a service always listens on that port, give the service another `.port(…)`, and declare the image's own with
 `.fixed_port(…)`. Port 22 belongs to the SSH server of each host, unless the host has another `ssh_port`.",
     source: "POSIX, bind(): EADDRINUSE; the Redis Cluster specification for the bus",
-    check: Check::Described(one_listener),
+    check: Check::Described(check_port_conflicts),
 };
 
-pub(super) const RESERVED: Rule = Rule {
+pub(super) const RESERVED_PORT_RULE: Rule = Rule {
     code: "L0303",
     ensures: "Ensure no port is in a range that the system assigns automatically.",
     explain: r"Linux gives outgoing connections an ephemeral port from 32768 to 60999 (`net.ipv4.ip_local_port_range`). If
@@ -35,10 +35,10 @@ to explain when it happens. Kubernetes assigns 30000 to 32767 to services of typ
 
 Choose a port below 30000, or list the port in `net.ipv4.ip_local_reserved_ports` on every host of the component.",
     source: "Linux, Documentation/networking/ip-sysctl; Kubernetes, --service-node-port-range",
-    check: Check::Described(reserved),
+    check: Check::Described(check_reserved_ports),
 };
 
-pub(super) const EXPOSED: Rule = Rule {
+pub(super) const EXPOSED_PORT_RULE: Rule = Rule {
     code: "L0304",
     ensures: "Ensure a host's `ssh_port` and `open_ports` differ from each other and from the ports of its members.",
     explain: r"The firewall opens `open_ports` to everybody, and `ssh_port` to operators, on every address of the host. If a member
@@ -54,7 +54,7 @@ List only ports of programs that are not part of the cluster, each once. To let 
 /// A port as a finding names it: the place that set it, the group, and the port's name.
 type Listener<'v> = (&'v Origin, &'v Name, &'v PortName);
 
-fn one_listener(view: &View<'_>, report: &mut Report) {
+fn check_port_conflicts(view: &View<'_>, report: &mut Report) {
     let mut listeners: Vec<(_, Listener<'_>)> = Vec::new();
     for (_, group, member) in view.members() {
         for port in &member.ports {
@@ -67,17 +67,18 @@ fn one_listener(view: &View<'_>, report: &mut Report) {
     }
     // Components that share several hosts conflict on each of them; this is reported once.
     let mut clashes: BTreeMap<(Port, Vec<Listener<'_>>), BTreeSet<HostRef>> = BTreeMap::new();
-    for ((host, _, port), mut listeners) in shared(listeners) {
+    for ((host, _, port), mut listeners) in group_by_shared_key(listeners) {
         listeners.sort();
         clashes.entry((port, listeners)).or_default().insert(host);
     }
     for ((port, listeners), hosts) in clashes {
-        let (times, hosts) = (listeners.len(), listed(hosts));
-        let finding = ONE_LISTENER.error(format!("port {port} is used {times} times on {hosts}"));
+        let (times, hosts) = (listeners.len(), format_list(hosts));
+        let finding =
+            PORT_CONFLICT_RULE.error(format!("port {port} is used {times} times on {hosts}"));
         let mut help = "set another port on one of them, or place it on other hosts".to_owned();
         let mapped = listeners
             .iter()
-            .find_map(|(_, group, name)| mapping(view, group, name, port));
+            .find_map(|(_, group, name)| port_mapping_help(view, group, name, port));
         help.extend(mapped);
         let mut labels: BTreeMap<Listener<'_>, usize> = BTreeMap::new();
         for listener in listeners {
@@ -90,13 +91,13 @@ fn one_listener(view: &View<'_>, report: &mut Report) {
             };
             (origin, text)
         });
-        report.push(at_each(finding, labels).help(help));
+        report.push(label_origins(finding, labels).help(help));
     }
-    default_ssh_port(view, report);
+    check_default_ssh_port(view, report);
 }
 
 /// More help for a component whose image may be unable to listen on another port.
-fn mapping(view: &View<'_>, group: &Name, name: &PortName, port: Port) -> Option<String> {
+fn port_mapping_help(view: &View<'_>, group: &Name, name: &PortName, port: Port) -> Option<String> {
     let (component, candidate) = view
         .groups()
         .find(|(_, candidate)| candidate.name == *group)?;
@@ -105,22 +106,33 @@ fn mapping(view: &View<'_>, group: &Name, name: &PortName, port: Port) -> Option
         .options
         .iter()
         .any(|it| it.name == "fixed_port");
-    if !can_map || candidate.inside.iter().any(|(fixed, _)| fixed == name) {
+    if !can_map
+        || candidate
+            .container_ports
+            .iter()
+            .any(|(fixed, _)| fixed == name)
+    {
         return None;
     }
     let ports = view.members().flat_map(|(_, _, member)| &member.ports);
-    let taken: BTreeSet<u16> = ports.flat_map(|it| &it.port).map(|it| it.get()).collect();
-    let free = (8000..30_000).step_by(100).find(|it| !taken.contains(it))?;
+    let used_ports: BTreeSet<u16> = ports.flat_map(|it| &it.port).map(|it| it.get()).collect();
+    let free = (8000..30_000)
+        .step_by(100)
+        .find(|it| !used_ports.contains(it))?;
     Some(format!(
         "; if the image of `{group}` always listens on {port}, write `.port(\"{name}\", {free}).fixed_port(\"{name}\", {port})`"
     ))
 }
 
-/// A warning, because sshd may listen on another address. [`EXPOSED`] covers hosts that name their `ssh_port`.
-fn default_ssh_port(view: &View<'_>, report: &mut Report) {
-    const SSH: Port = Port::constant(22);
+/// A warning, because sshd may listen on another address. [`EXPOSED_PORT_RULE`] covers hosts that name their `ssh_port`.
+fn check_default_ssh_port(view: &View<'_>, report: &mut Report) {
+    const DEFAULT_SSH_PORT: Port = Port::constant(22);
     for (_, group, member) in view.members() {
-        let Some(port) = member.ports.iter().find(|it| it.port == Ok(SSH)) else {
+        let Some(port) = member
+            .ports
+            .iter()
+            .find(|it| it.port == Ok(DEFAULT_SSH_PORT))
+        else {
             continue;
         };
         if view
@@ -129,9 +141,10 @@ fn default_ssh_port(view: &View<'_>, report: &mut Report) {
             .is_some_and(|host| host.ssh_port.is_none())
         {
             let group = &group.name;
-            let mapped = mapping(view, group, &port.name, SSH).unwrap_or_default();
+            let mapped =
+                port_mapping_help(view, group, &port.name, DEFAULT_SSH_PORT).unwrap_or_default();
             report.push(
-                ONE_LISTENER
+                PORT_CONFLICT_RULE
                     .warning(format!(
                         "`{group}` listens on port 22, like the SSH server of its host"
                     ))
@@ -148,7 +161,7 @@ fn default_ssh_port(view: &View<'_>, report: &mut Report) {
 }
 
 /// The ports that the inventory opens on a host, each with its key and its place.
-fn opened_on(host: &Host) -> impl Iterator<Item = (OpenPort, &'static str, &Origin)> {
+fn open_ports_of(host: &Host) -> impl Iterator<Item = (OpenPort, &'static str, &Origin)> {
     let ssh = host.ssh_port.iter().map(|set| {
         let (port, udp) = (set.value, false);
         (OpenPort { port, udp }, "ssh_port", &set.origin)
@@ -173,21 +186,24 @@ fn check_exposed(view: &View<'_>, report: &mut Report) {
             } else {
                 continue;
             };
-            let finding = EXPOSED.error(format!("open port {open} of {name} {why}"));
+            let finding = EXPOSED_PORT_RULE.error(format!("open port {open} of {name} {why}"));
             report.push(finding.primary(set.origin.clone(), why).help(help));
         }
     }
-    if hosts.iter().all(|host| opened_on(host).next().is_none()) {
+    if hosts
+        .iter()
+        .all(|host| open_ports_of(host).next().is_none())
+    {
         return;
     }
     for (_, group, member) in view.members() {
         let Some(host) = view.site.host(member.host) else {
             continue;
         };
-        for (open, key, origin) in opened_on(host) {
+        for (open, key, origin) in open_ports_of(host) {
             let mut ports = member.ports.iter();
             let same = ports.find(|port| {
-                port.port == Ok(open.port) && (!open.udp || group.datagrams.contains(&port.name))
+                port.port == Ok(open.port) && (!open.udp || group.udp_ports.contains(&port.name))
             });
             let Some(port) = same else { continue };
             let (host, group) = (&host.name, &group.name);
@@ -198,7 +214,7 @@ fn check_exposed(view: &View<'_>, report: &mut Report) {
                 ),
             };
             report.push(
-                EXPOSED
+                EXPOSED_PORT_RULE
                     .error(format!(
                         "`{group}` listens on {open}, which {host} has in `{key}`"
                     ))
@@ -211,11 +227,11 @@ fn check_exposed(view: &View<'_>, report: &mut Report) {
 }
 
 /// Ports of one setting, each with its name and the system that may assign it.
-type Reserved<'v> = BTreeMap<Port, (&'v PortName, &'static str)>;
+type ReservedPorts<'v> = BTreeMap<Port, (&'v PortName, &'static str)>;
 
-fn reserved(view: &View<'_>, report: &mut Report) {
+fn check_reserved_ports(view: &View<'_>, report: &mut Report) {
     // Ports that are derived from one setting are reported in one finding.
-    let mut settings: BTreeMap<(&Origin, &Name), Reserved<'_>> = BTreeMap::new();
+    let mut settings: BTreeMap<(&Origin, &Name), ReservedPorts<'_>> = BTreeMap::new();
     for (_, group, member) in view.members() {
         for port in &member.ports {
             let Ok(number) = port.port else { continue };
@@ -239,11 +255,12 @@ fn reserved(view: &View<'_>, report: &mut Report) {
         let subject: BTreeSet<&str> = ports.values().map(|(_, subject)| *subject).collect();
         let title = format!(
             "port{plural} {} of `{group}` may be taken by the system",
-            listed(ports.keys())
+            format_list(ports.keys())
         );
-        let mut finding = RESERVED
-            .warning(title)
-            .primary(origin.clone(), format!("{} of `{group}`", listed(names)));
+        let mut finding = RESERVED_PORT_RULE.warning(title).primary(
+            origin.clone(),
+            format!("{} of `{group}`", format_list(names)),
+        );
         for subject in subject {
             finding = finding.note(subject);
         }

@@ -19,13 +19,13 @@ pub use table::{BackupRepository, RecoveryRow, RecoveryTable};
 
 /// The rules about backups and claims, by code.
 pub const RULES: &[Rule] = &[
-    claims::COVERED,
-    claims::CLAIMS,
-    claims::FIGURES,
-    objectives::LOSING,
-    objectives::WITHIN,
-    isolation::ISOLATION,
-    coverage::BACKED_UP,
+    claims::CLAIM_COVERAGE_RULE,
+    claims::CLAIMS_RULE,
+    claims::OBJECTIVES_SET_RULE,
+    objectives::RPO_RULE,
+    objectives::RTO_RULE,
+    isolation::ISOLATION_RULE,
+    coverage::BACKUP_COVERAGE_RULE,
 ];
 
 /// The data of one component that another one copies.
@@ -35,9 +35,9 @@ struct Backup<'a> {
     /// The component that keeps the copies.
     repository: &'a dyn Component,
     /// What it promises; `None` if it does not say.
-    promise: Option<Promise>,
+    objectives: Option<Promise>,
     /// Why the promise is that of the off-site copy, if it is.
-    offsite_because: Option<&'static str>,
+    offsite_reason: Option<&'static str>,
     /// The claim about this data, if there is one.
     claim: Option<&'a Setting<Recovery>>,
 }
@@ -52,7 +52,7 @@ fn backups<'a>(
     let mut all = Vec::new();
     for repository in components {
         for store in repository.backs_up() {
-            let because = match repository.claims_break_in() {
+            let because = match repository.claims_intrusion_survival() {
                 true => Some("the claim includes a break-in"),
                 false => is_lost_with(repository, store, site, declarations)
                     .then_some("one failure can take the data and the backups beside it"),
@@ -61,8 +61,8 @@ fn backups<'a>(
             all.push(Backup {
                 store,
                 repository,
-                offsite_because: because.filter(|_| offsite.is_some()),
-                promise: offsite.or_else(|| repository.recovery_objectives(site, store)),
+                offsite_reason: because.filter(|_| offsite.is_some()),
+                objectives: offsite.or_else(|| repository.recovery_objectives(site, store)),
                 claim: Recovery::about(&cluster.recovers, store, name_of(repository)),
             });
         }
@@ -72,15 +72,16 @@ fn backups<'a>(
 
 /// Whether one failure can take a part of a store's data together with the hosts of its backups.
 pub(crate) fn is_lost_with(
-    keeper: &dyn Component,
+    backup_component: &dyn Component,
     store: &Name,
     site: &Site<'_>,
     declarations: &Declarations,
 ) -> bool {
-    let hosts = keeper.meta().hosts();
+    let hosts = backup_component.meta().hosts();
     let declaration = declarations.get(store);
-    declaration
-        .is_some_and(|declared| !isolation::lost_with(site, store, declared, hosts).is_empty())
+    declaration.is_some_and(|declared| {
+        !isolation::domains_losing_both(site, store, declared, hosts).is_empty()
+    })
 }
 
 /// Everything that is copied in the cluster that a rule checks.
@@ -91,6 +92,6 @@ fn backups_of<'v>(view: &'v View<'_>) -> Vec<Backup<'v>> {
 }
 
 /// The variable that an author probably gave to a component, for code in a help text.
-pub(crate) fn variable(component: &Name) -> String {
+pub(crate) fn likely_variable_name(component: &Name) -> String {
     component.as_str().replace('-', "_")
 }

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::check::target_named;
 use crate::component::{Check, Rule, View, name_of};
 use crate::literal::Name;
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::Omitted;
 use crate::plan::PlatformService;
 use crate::report::{Origin, Report};
 use crate::targets::TARGETS;
 
-pub(super) const TARGETS_EXIST: Rule = Rule {
+pub(super) const TARGETS_EXIST_RULE: Rule = Rule {
     code: "L0111",
     ensures: "Ensure every target exists that a cluster asks for or leaves something out on.",
     explain: r#"`.target("k3s")` generates files for one more target, in addition to those that every cluster has. `.omit(&component,
@@ -21,10 +21,10 @@ cluster can find them. `.without_target(…)` leaves out only `local`.
 
 Write the name of a target as it appears as a folder of `generated/<cluster>/`."#,
     source: "the list of targets: `lurus-spec/src/targets/mod.rs`",
-    check: Check::Described(targets_exist),
+    check: Check::Described(check_targets_exist),
 };
 
-pub(super) const OMITTED: Rule = Rule {
+pub(super) const OMISSIONS_RULE: Rule = Rule {
     code: "L0922",
     ensures: "Ensure everything that is left out on a target is in the cluster, and is left out only once.",
     explain: r#"`cluster.omit(&consul, "k3s")` is for a component that was added with `cluster.add`. For any other component it leaves
@@ -33,10 +33,10 @@ that this cluster is not generated for, because one function may describe severa
 
 Remove the line, or add the component."#,
     source: "the meaning of `Cluster::omit`",
-    check: Check::Described(omitted),
+    check: Check::Described(check_omissions),
 };
 
-fn omitted(view: &View<'_>, report: &mut Report) {
+fn check_omissions(view: &View<'_>, report: &mut Report) {
     let mut known: BTreeMap<(&Omitted, &Name), &Origin> = BTreeMap::new();
     let all = view.cluster.components.iter();
     let added: BTreeSet<&Name> = all.map(|component| name_of(component.as_ref())).collect();
@@ -44,7 +44,7 @@ fn omitted(view: &View<'_>, report: &mut Report) {
         let (on, origin) = (&target.value, &target.origin);
         if let Some(first) = known.insert((what, on), origin) {
             report.push(
-                OMITTED
+                OMISSIONS_RULE
                     .error(format!("`{what}` is left out twice on `{on}`"))
                     .primary(origin.clone(), "the second line")
                     .secondary(first.clone(), "the first line")
@@ -57,7 +57,7 @@ fn omitted(view: &View<'_>, report: &mut Report) {
             let title = format!("`{name}` is left out on `{on}` but is not in the cluster");
             let help = format!("add `{name}` with `cluster.add(…)`, or remove this line");
             report.push(
-                OMITTED
+                OMISSIONS_RULE
                     .error(title)
                     .primary(origin.clone(), "this line leaves out nothing")
                     .help(help),
@@ -66,7 +66,7 @@ fn omitted(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn targets_exist(view: &View<'_>, report: &mut Report) {
+fn check_targets_exist(view: &View<'_>, report: &mut Report) {
     let cluster = view.cluster;
     if let Some(class) = &cluster.storage_class
         && !TARGETS
@@ -74,7 +74,7 @@ fn targets_exist(view: &View<'_>, report: &mut Report) {
             .any(|candidate| candidate.moves_members() && cluster.is_for(*candidate))
     {
         report.push(
-            TARGETS_EXIST
+            TARGETS_EXIST_RULE
                 .error("a storage class needs the target `k3s`")
                 .primary(class.origin.clone(), "has no effect")
                 .help("add `.target(\"k3s\")`, or remove it"),
@@ -90,9 +90,9 @@ fn targets_exist(view: &View<'_>, report: &mut Report) {
         .chain(retained_targets);
     for target in named.chain(monitors()) {
         if target_named(&target.value).is_none() {
-            let names = listed(TARGETS.iter().map(|target| target.name()));
+            let names = format_list(TARGETS.iter().map(|target| target.name()));
             report.push(
-                TARGETS_EXIST
+                TARGETS_EXIST_RULE
                     .error(format!("target `{}` does not exist", target.value))
                     .primary(target.origin.clone(), "used here")
                     .help(format!("write one of {names}")),
@@ -102,7 +102,7 @@ fn targets_exist(view: &View<'_>, report: &mut Report) {
     for target in &cluster.without_targets {
         if target_named(&target.value).is_none_or(|target| target.is_production()) {
             report.push(
-                TARGETS_EXIST
+                TARGETS_EXIST_RULE
                     .error(format!("target `{}` cannot be left out", target.value))
                     .primary(target.origin.clone(), "used here")
                     .help("write `local`, or remove the call"),
@@ -113,7 +113,7 @@ fn targets_exist(view: &View<'_>, report: &mut Report) {
         let services = target_named(&on.value).map(|target| target.platform_services());
         if services.is_some_and(|all| !all.contains(&PlatformService::Discovery)) {
             report.push(
-                TARGETS_EXIST
+                TARGETS_EXIST_RULE
                     .error(format!("`{}` does not support `monitors`", on.value))
                     .primary(on.origin.clone(), "used here")
                     .help("write `k3s`, or remove the call"),

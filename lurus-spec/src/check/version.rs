@@ -9,9 +9,9 @@ use crate::component::{Check, Rule, View};
 use crate::literal::{Image, Name};
 use crate::model::{ImagePin, Setting};
 use crate::report::{Origin, Report};
-use crate::versions::{KnownBug, Need, Program, Version, postgres, updated_postgres};
+use crate::versions::{KnownBug, Program, Version, VersionRequirement, postgres, updated_postgres};
 
-pub(super) const NEEDS: Rule = Rule {
+pub(super) const MIN_VERSION_RULE: Rule = Rule {
     code: "L0803",
     ensures: "Ensure every program supports the settings in its generated files.",
     explain: r"Some settings were introduced with a certain release of a program. An older release fails on them, or
@@ -21,10 +21,10 @@ PgBouncer 1.21; before that, the statements of most drivers fail on any connecti
 Pin the release that the finding names, or a newer one. `cargo xtask pins` shows what is known about each image. An
 image whose tag does not begin with a version is not checked.",
     source: "the release notes of each program; `cargo xtask pins` names them",
-    check: Check::Described(needs),
+    check: Check::Described(check_min_versions),
 };
 
-pub(super) const FAULTS: Rule = Rule {
+pub(super) const KNOWN_BUGS_RULE: Rule = Rule {
     code: "L0804",
     ensures: "Warn of releases with known data-loss, availability or security bugs that affect this cluster.",
     explain: r#"Programs have bugs, and most are fixed in a later release of the same release series. The compiler knows
@@ -37,10 +37,10 @@ silences the warning and records your reason.
 
 `cargo xtask pins` shows all images, with the source of each bug and the end of life of each release series."#,
     source: "the release notes and security advisories of each program; `cargo xtask pins` names them",
-    check: Check::Described(faults),
+    check: Check::Described(check_known_bugs),
 };
 
-pub(super) const EXISTS: Rule = Rule {
+pub(super) const RELEASE_EXISTS_RULE: Rule = Rule {
     code: "L0805",
     ensures: "Warn of releases that probably do not exist.",
     explain: r#"A dot in the wrong place makes another release: `nginx:1.308` for `nginx:1.30.9`. Hosts notice it when
@@ -50,7 +50,7 @@ The compiler knows some releases of each program. It warns if a part of the vers
 it knows in that position, so releases of the next few years pass. If the release exists, silence the warning with
 `cluster.accept("L0805", "…")`."#,
     source: "the table of releases; `cargo xtask pins` shows it",
-    check: Check::Described(exists),
+    check: Check::Described(check_release_exists),
 };
 
 /// An image that members run, or that their image is built on.
@@ -59,18 +59,18 @@ struct ImageUse<'v> {
     program: &'static Program,
     version: Version,
     /// The first component or target that needs it.
-    by: &'v Name,
+    needed_by: &'v Name,
     origin: &'v Origin,
     /// The kinds of components that need it.
     kinds: BTreeSet<&'static str>,
 }
 
 /// Every image of the cluster whose program and version are known.
-fn runs<'v>(view: &'v View<'_>) -> Vec<ImageUse<'v>> {
+fn image_uses<'v>(view: &'v View<'_>) -> Vec<ImageUse<'v>> {
     let mut runs: BTreeMap<&str, ImageUse<'v>> = BTreeMap::new();
     let mut want = |image: &'v str, by: &'v Setting<Name>, kind: Option<&'static str>| {
-        if let Some(run) = runs.get_mut(image) {
-            run.kinds.extend(kind);
+        if let Some(image_use) = runs.get_mut(image) {
+            image_use.kinds.extend(kind);
             return;
         }
         let Some(pin) = view.site.inventory.image(image) else {
@@ -79,15 +79,15 @@ fn runs<'v>(view: &'v View<'_>) -> Vec<ImageUse<'v>> {
         };
         let known = Program::of(&pin.written).zip(Version::of(&pin.written));
         if let Some((program, version)) = known {
-            let run = ImageUse {
+            let image_use = ImageUse {
                 pin,
                 program,
                 version,
-                by: &by.value,
+                needed_by: &by.value,
                 origin: &by.origin,
                 kinds: kind.into_iter().collect(),
             };
-            runs.insert(image, run);
+            runs.insert(image, image_use);
         }
     };
     for (component, declaration) in &view.declared {
@@ -96,9 +96,9 @@ fn runs<'v>(view: &'v View<'_>) -> Vec<ImageUse<'v>> {
         // A component that names an image does not have one built.
         let built_on = component.upgrades().iter().map(|upgrade| upgrade.image);
         let built_on = built_on.filter(|_| custom_image.is_none());
-        let of_groups = declaration.groups.iter().filter_map(|group| group.image);
+        let group_images = declaration.groups.iter().filter_map(|group| group.image);
         let all = custom_image.or(declaration.image).into_iter();
-        for image in all.chain(built_on).chain(of_groups) {
+        for image in all.chain(built_on).chain(group_images) {
             want(image, &meta.name, Some(component.kind()));
         }
     }
@@ -113,114 +113,127 @@ fn runs<'v>(view: &'v View<'_>) -> Vec<ImageUse<'v>> {
 
 /// The image of a program and its release, if components run one; the oldest, if they run several.
 pub(super) fn release(view: &View<'_>, program: &str) -> Option<(Image, Version)> {
-    let runs = runs(view).into_iter();
-    let runs = runs.filter(|run| run.program.name == program);
+    let runs = image_uses(view).into_iter();
+    let runs = runs.filter(|image_use| image_use.program.name == program);
     let oldest = runs.min_by(|one, other| one.version.cmp(&other.version))?;
     Some((oldest.pin.written.clone(), oldest.version))
 }
 
 /// The help text that says which pin to write instead.
-fn instead(run: &ImageUse<'_>) -> String {
+fn replacement_help(image_use: &ImageUse<'_>) -> String {
     format!(
         "write `{}:{}`",
-        run.pin.written.repository(),
-        run.program.recommended
+        image_use.pin.written.repository(),
+        image_use.program.recommended
     )
 }
 
 /// The settings in the files of a cluster that a release does not support.
-fn unmet<'r>(run: &'r ImageUse<'_>) -> impl Iterator<Item = &'static Need> + use<'r> {
-    let said = run.program.needs.iter();
-    said.filter(|need| run.kinds.contains(need.kind) && !need.is_met(&run.version))
+fn unsupported_settings<'r>(
+    image_use: &'r ImageUse<'_>,
+) -> impl Iterator<Item = &'static VersionRequirement> + use<'r> {
+    let program_needs = image_use.program.requirements.iter();
+    program_needs
+        .filter(|need| image_use.kinds.contains(need.kind) && !need.is_met(&image_use.version))
 }
 
-fn needs(view: &View<'_>, report: &mut Report) {
-    for run in runs(view) {
-        let image = &run.pin.written;
-        for need in unmet(&run) {
+fn check_min_versions(view: &View<'_>, report: &mut Report) {
+    for image_use in image_uses(view) {
+        let image = &image_use.pin.written;
+        for need in unsupported_settings(&image_use) {
             let older = format!("is older than {}", need.since);
-            let used = format!("the files of `{}` use it", run.by);
+            let used = format!("the files of `{}` use it", image_use.needed_by);
             report.push(
-                NEEDS
+                MIN_VERSION_RULE
                     .error(format!("{image} does not support `{}`", need.needle))
-                    .primary(run.pin.origin.clone(), older)
-                    .secondary(run.origin.clone(), used)
-                    .note(format!("with an older release, {}", need.otherwise))
-                    .help(instead(&run)),
+                    .primary(image_use.pin.origin.clone(), older)
+                    .secondary(image_use.origin.clone(), used)
+                    .note(format!("with an older release, {}", need.effect_if_older))
+                    .help(replacement_help(&image_use)),
             );
         }
     }
 }
 
-fn exists(view: &View<'_>, report: &mut Report) {
-    for run in runs(view) {
-        if run.program.doubts(&run.version) {
-            let title = format!("{} probably does not exist", run.pin.written);
+fn check_release_exists(view: &View<'_>, report: &mut Report) {
+    for image_use in image_uses(view) {
+        if image_use.program.is_implausible(&image_use.version) {
+            let title = format!("{} probably does not exist", image_use.pin.written);
             let newer = "newer than any release that this Lurus knows: a typo?";
             report.push(
-                EXISTS
+                RELEASE_EXISTS_RULE
                     .warning(title)
-                    .primary(run.pin.origin.clone(), newer)
-                    .secondary(run.origin.clone(), format!("`{}` runs it", run.by))
-                    .help(instead(&run)),
+                    .primary(image_use.pin.origin.clone(), newer)
+                    .secondary(
+                        image_use.origin.clone(),
+                        format!("`{}` runs it", image_use.needed_by),
+                    )
+                    .help(replacement_help(&image_use)),
             );
         }
     }
 }
 
-fn faults(view: &View<'_>, report: &mut Report) {
+fn check_known_bugs(view: &View<'_>, report: &mut Report) {
     // A release that has to be replaced anyway gets no further warnings.
-    let mut runs = runs(view);
-    runs.retain(|run| unmet(run).next().is_none());
-    for run in runs {
+    let mut runs = image_uses(view);
+    runs.retain(|image_use| unsupported_settings(image_use).next().is_none());
+    for image_use in runs {
         // The fault of this image is that of its PostgreSQL, which the image that is built on it can update.
         let built = view.site.inventory.image("citus");
-        let built = built.filter(|_| run.program.name == "Citus");
+        let built = built.filter(|_| image_use.program.name == "Citus");
         let update = built.and_then(|built| updated_postgres(&built.image));
-        if update.is_some_and(|release| postgres().faults_of(&release).all(|fault| !fault.warned)) {
+        if update.is_some_and(|release| {
+            postgres()
+                .bugs_of(&release)
+                .all(|fault| !fault.causes_warning)
+        }) {
             continue;
         }
-        let fixed = |fault: &KnownBug| match fault.fixed_for(&run.version) {
+        let fixed = |fault: &KnownBug| match fault.fixed_for(&image_use.version) {
             Some(release) => format!("fixed in {release}"),
             None => "no release of this image fixes this".to_owned(),
         };
-        let faults = run.program.faults_of(&run.version);
-        let faults: Vec<&KnownBug> = faults.filter(|fault| fault.warned).collect();
+        let faults = image_use.program.bugs_of(&image_use.version);
+        let faults: Vec<&KnownBug> = faults.filter(|fault| fault.causes_warning).collect();
         let Some((worst, others)) = faults.split_first() else {
             continue;
         };
         let title = match others.len() {
-            0 => format!("{} has a known bug", run.pin.written),
-            more => format!("{} has {} known bugs", run.pin.written, more + 1),
+            0 => format!("{} has a known bug", image_use.pin.written),
+            more => format!("{} has {} known bugs", image_use.pin.written, more + 1),
         };
-        let here = format!("it {} ({})", worst.effect, fixed(worst));
-        let mut finding = FAULTS
+        let label_text = format!("it {} ({})", worst.effect, fixed(worst));
+        let mut finding = KNOWN_BUGS_RULE
             .warning(title)
-            .primary(run.pin.origin.clone(), here)
-            .secondary(run.origin.clone(), format!("`{}` runs it", run.by));
+            .primary(image_use.pin.origin.clone(), label_text)
+            .secondary(
+                image_use.origin.clone(),
+                format!("`{}` runs it", image_use.needed_by),
+            );
         for fault in others {
             finding = finding.note(format!("it also {} ({})", fault.effect, fixed(fault)));
         }
         if built.is_some() {
             finding = finding.help(format!(
                 "end the tag of the image `citus` with the update for its major version, one of `-postgres{}`",
-                postgres().faults[0].fixed.join("`, `-postgres")
+                postgres().known_bugs[0].fixed_in.join("`, `-postgres")
             ));
         }
-        if let Some(first) = run.program.first_fixed(&run.version)
-            && let Some(image) = first_fixed_image(run.program, &run.pin.written)
+        if let Some(first) = image_use.program.first_fixed(&image_use.version)
+            && let Some(image) = first_fixed_image(image_use.program, &image_use.pin.written)
         {
             let is_upgrade =
-                Version::parse(run.program.recommended).is_some_and(|good| good >= first);
+                Version::parse(image_use.program.recommended).is_some_and(|good| good >= first);
             let first = first.to_string();
             let major = |tag: &str| {
                 let numbers = tag.trim_start_matches('v').split('.');
                 numbers.map(str::to_owned).next()
             };
             finding = finding.help(
-                if is_upgrade && major(&first) == major(run.program.recommended) {
-                    let instead = instead(&run);
-                    format!("{instead}; {first} is the first release without such a bug")
+                if is_upgrade && major(&first) == major(image_use.program.recommended) {
+                    let replacement = replacement_help(&image_use);
+                    format!("{replacement}; {first} is the first release without such a bug")
                 } else {
                     // Data may not fit another major version, or an older release.
                     format!("write `{image}`")

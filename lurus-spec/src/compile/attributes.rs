@@ -11,11 +11,11 @@ use crate::plan::{Plan, Workload};
 use crate::product::BUILT_IN;
 use crate::product::service::Service;
 
-pub(super) const NAME: &str = ".gitattributes";
+pub(super) const FILE_NAME: &str = ".gitattributes";
 
 /// GitHub, Gitea and Forgejo know the first attribute, GitLab the second.
-const FOLDED: &str = "linguist-generated gitlab-generated";
-const OPEN: &str = "-linguist-generated -gitlab-generated";
+const GENERATED_ATTRIBUTES: &str = "linguist-generated gitlab-generated";
+const NOT_GENERATED_ATTRIBUTES: &str = "-linguist-generated -gitlab-generated";
 
 /// What is folded in the directories of built-in members: programs, dashboards, and the tests of alert rules.
 const BOILERPLATE: &[(&str, &str)] = &[
@@ -42,30 +42,39 @@ pub(super) fn file(cluster: &Cluster, plans: &BTreeMap<&'static str, Plan>) -> F
     let mut lines = vec![
         format!("# {}", header(&cluster.name.value)),
         "# Pull requests show every file, except copies and built-in programs.".to_owned(),
-        format!("* {OPEN}"),
+        format!("* {NOT_GENERATED_ATTRIBUTES}"),
     ];
     let root = hosts.map_or("/local", |_| "/hosts/*");
     for pattern in ["/README.zh.md", "/book/**/*.zh.md", "/k3s/*.sh"] {
-        lines.push(format!("{pattern} {FOLDED}"));
+        lines.push(format!("{pattern} {GENERATED_ATTRIBUTES}"));
     }
-    lines.push(format!("{root}/*.sh {FOLDED}"));
-    lines.push(format!("{root}/lib/** {FOLDED}"));
+    lines.push(format!("{root}/*.sh {GENERATED_ATTRIBUTES}"));
+    lines.push(format!("{root}/lib/** {GENERATED_ATTRIBUTES}"));
     let reviewed = hosts.or(plans.get("local"));
     for workload in reviewed.iter().flat_map(|plan| &plan.workloads) {
         if is_built_in(cluster, workload) {
             let patterns = boilerplate(workload).into_iter();
-            lines.extend(patterns.map(|pattern| format!("{root}/config/{pattern} {FOLDED}")));
+            lines.extend(
+                patterns.map(|pattern| format!("{root}/config/{pattern} {GENERATED_ATTRIBUTES}")),
+            );
         }
     }
-    lines.extend(CONFIGURATION.iter().map(|name| format!("{name} {OPEN}")));
+    lines.extend(
+        CONFIGURATION
+            .iter()
+            .map(|name| format!("{name} {NOT_GENERATED_ATTRIBUTES}")),
+    );
     if let Some(hosts) = hosts {
-        lines.push(format!("/book/** {FOLDED}"));
-        lines.push(format!("/local/** {FOLDED}"));
+        lines.push(format!("/book/** {GENERATED_ATTRIBUTES}"));
+        lines.push(format!("/local/** {GENERATED_ATTRIBUTES}"));
         // What is omitted on hosts has its only copy here.
         let local = plans.get("local").into_iter();
         for (workload, member) in local.flat_map(|plan| plan.members()) {
             if hosts.workload(&workload.name).is_none() {
-                lines.push(format!("/local/config/{}/** {OPEN}", member.name));
+                lines.push(format!(
+                    "/local/config/{}/** {NOT_GENERATED_ATTRIBUTES}",
+                    member.name
+                ));
             }
         }
     }
@@ -85,13 +94,13 @@ fn is_built_in(cluster: &Cluster, workload: &Workload) -> bool {
 /// The patterns of [`BOILERPLATE`] that match a file of a workload, for each of its members.
 fn boilerplate(workload: &Workload) -> Vec<String> {
     let mut patterns = Vec::new();
-    for &(folder, ending) in BOILERPLATE {
+    for &(folder, extension) in BOILERPLATE {
         let dirs = workload.config.iter();
         let dirs = dirs.filter(|dir| folder == "*" || dir.mount.file_name() == folder);
         let mut files = dirs.flat_map(|dir| &dir.files);
-        if files.any(|file| file.name.ends_with(ending)) {
+        if files.any(|file| file.name.ends_with(extension)) {
             for member in &workload.members {
-                patterns.push(format!("{}/{folder}/*{ending}", member.name));
+                patterns.push(format!("{}/{folder}/*{extension}", member.name));
             }
         }
     }

@@ -12,7 +12,7 @@ use std::panic::resume_unwind;
 use std::sync::OnceLock;
 use std::thread;
 
-use crate::check::{self, accept, check_omitted_rules, check_view};
+use crate::check::{self, check_omitted_rules, check_view, remove_accepted};
 use crate::component::{Check, Checked, Cluster, Rule, View};
 use crate::file_tree::{FileTree, TreePath};
 use crate::guarantees::Guarantees;
@@ -49,8 +49,8 @@ pub struct Compiled {
 
 impl Compiled {
     /// The cluster's name on its hosts.
-    pub fn known_as(&self) -> &str {
-        self.record.known_as().unwrap_or(self.name.as_str())
+    pub fn deployed_name(&self) -> &str {
+        self.record.former_name().unwrap_or(self.name.as_str())
     }
 }
 
@@ -81,8 +81,8 @@ enum Output {
 }
 
 fn accepted(cluster: &Cluster, result: Result<Compiled, Report>) -> Result<Compiled, Report> {
-    let compiled = result.map_err(|report| accept(cluster, report).0)?;
-    let (warnings, accepted) = accept(cluster, compiled.warnings);
+    let compiled = result.map_err(|report| remove_accepted(cluster, report).0)?;
+    let (warnings, accepted) = remove_accepted(cluster, compiled.warnings);
     Ok(Compiled {
         warnings,
         accepted,
@@ -106,22 +106,22 @@ fn compile_all(cluster: &Cluster, output: Output) -> Result<Compiled, Report> {
             planned: OnceLock::new(),
         })
         .collect();
-    let (of_all, of_each) = thread::scope(|scope| {
+    let (common_output, target_outputs) = thread::scope(|scope| {
         let running: Vec<_> = pipelines
             .iter()
             .map(|pipeline| scope.spawn(move || pipeline.rendered()))
             .collect();
-        let of_all = of_all_targets(&context, &pipelines);
-        let of_each: Vec<_> = running
+        let common_output = shared_output(&context, &pipelines);
+        let target_outputs: Vec<_> = running
             .into_iter()
             .map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)))
             .collect();
-        (of_all, of_each)
+        (common_output, target_outputs)
     });
-    let (files, record, guarantees, warnings) = of_all?;
+    let (files, record, guarantees, warnings) = common_output?;
     let name = cluster.name.value.clone();
     let mut tree = FileTree::default();
-    for (pipeline, files) in pipelines.iter().zip(of_each) {
+    for (pipeline, files) in pipelines.iter().zip(target_outputs) {
         let files = files.expect("a plan without errors is rendered");
         let folder = format!("{name}/{}", pipeline.target.name());
         mount(&mut tree, &folder, files);
@@ -135,7 +135,7 @@ fn compile_all(cluster: &Cluster, output: Output) -> Result<Compiled, Report> {
     });
     let plans = plans.collect();
     if output == Output::Files {
-        let path = format!("{name}/{}", attributes::NAME);
+        let path = format!("{name}/{}", attributes::FILE_NAME);
         tree.add(path, attributes::file(cluster, &plans));
     }
     Ok(Compiled {
@@ -151,13 +151,13 @@ fn compile_all(cluster: &Cluster, output: Output) -> Result<Compiled, Report> {
 
 /// The output that does not depend on a single target: the book, the guarantees and the record, with those two as values, and all
 /// warnings.
-fn of_all_targets(
+fn shared_output(
     context: &FullCompilation<'_>,
     pipelines: &[Pipeline<'_>],
 ) -> Result<([FileTree; 3], Record, Guarantees, Report), Report> {
     let checked = context
         .checked()
-        .map_err(|report| with_disks(context.cluster, pipelines, report.clone()))?;
+        .map_err(|report| with_disk_findings(context.cluster, pipelines, report.clone()))?;
     let mut report = checked.warnings.clone();
     let record = Record::of(context.cluster);
     let mut runbook = Runbook::new(checked);
@@ -196,20 +196,20 @@ fn of_all_targets(
 }
 
 /// Adds the disks that are too small to the hosts that lack memory: whoever chooses a server needs both.
-fn with_disks(cluster: &Cluster, pipelines: &[Pipeline<'_>], mut report: Report) -> Report {
+fn with_disk_findings(cluster: &Cluster, pipelines: &[Pipeline<'_>], mut report: Report) -> Report {
     if !check::capacity::lacks_only_memory(&report) {
         return report;
     }
     for pipeline in pipelines.iter().filter(|one| one.target.is_production()) {
         // Without the components that a target omits, others may be wrong.
-        let view = View::on(cluster, pipeline.target);
+        let view = View::for_target(cluster, pipeline.target);
         let refused = check_view(&view).err();
         if refused
             .as_ref()
             .is_none_or(check::capacity::lacks_only_memory)
         {
             let plan = lower(&view.checked(Report::default()), pipeline.target);
-            check::plan::disk::disk(&plan, &mut report);
+            check::plan::disk::check_disk(&plan, &mut report);
         }
     }
     report
@@ -261,7 +261,7 @@ impl Pipeline<'_> {
             let differs = !self.target.is_production()
                 && components.any(|component| component.differs_in_development());
             let part = (differs || has < cluster.components.len())
-                .then(|| check_view(&View::on(cluster, self.target)));
+                .then(|| check_view(&View::for_target(cluster, self.target)));
             match (self.full.checked(), &part) {
                 (Err(_), _) => (None, Report::default()),
                 (Ok(_), Some(Err(refused))) => (None, refused.clone()),

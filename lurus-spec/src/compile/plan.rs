@@ -16,7 +16,7 @@ use crate::plan::data_secrets::DataSecrets;
 use crate::plan::{
     self, ClientAccess, DeclaredGroup, Details, DriftCheck, Edge, EncryptionState, FloatingIp,
     HostService, Plan, Platform, PlatformService, Rotation, Scrape, ScrapeSubject, Secret,
-    StartStep, Workload, missing, sorted,
+    StartStep, Workload, missing_from, sorted_unique,
 };
 
 /// Lowers a checked cluster for one target. Cannot fail: what cannot be lowered was refused by the checks.
@@ -26,26 +26,26 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
     let mut host_services: Vec<HostService> = Vec::new();
     let mut client_access: Vec<ClientAccess> = Vec::new();
     let (mut settings, mut operations) = (BTreeMap::new(), BTreeMap::new());
-    let (mut comparisons, mut rotations) = (BTreeMap::new(), never_rotated(checked));
+    let (mut drift_checks, mut rotations) = (BTreeMap::new(), fixed_key_rotations(checked));
     for component in &checked.components {
         let own = component.rotations(&lowering).into_iter();
         rotations.extend(own.map(|rotation| (rotation.secret.clone(), rotation)));
     }
     lowering.data_secrets = data_secrets(checked, &rotations);
-    let mut encrypted = BTreeMap::new();
+    let mut encryption_states = BTreeMap::new();
     for component in &checked.components {
         let name = &component.meta().name.value;
         if checked.cluster.tls_support(*component) == Speaks::Tls {
             let state = checked.site.encryption(name);
-            let steps = component.encrypted(&lowering);
-            encrypted.insert(name.clone(), EncryptionState { state, ..steps });
+            let steps = component.encryption_steps(&lowering);
+            encryption_states.insert(name.clone(), EncryptionState { state, ..steps });
         }
         let mut own = component.lower(&lowering);
         if target.sets_up_hosts() {
             crate::product::relax_health_checks(
                 *component,
                 &mut own,
-                lowering.site.described.may_grow(),
+                lowering.site.description.may_grow(),
             );
         }
         workloads.extend(own);
@@ -53,7 +53,7 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         client_access.extend(component.client_access(&lowering));
         settings.insert(name.clone(), component.settings());
         operations.insert(name.clone(), component.operations(&lowering));
-        comparisons.insert(name.clone(), component.comparisons(&lowering));
+        drift_checks.insert(name.clone(), component.drift_checks(&lowering));
     }
     workloads.sort_by(|a, b| a.name.cmp(&b.name));
     // A component may change the workload of another, so all have to exist first.
@@ -64,9 +64,9 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
     for component in &checked.components {
         component.lower_details(&lowering, &mut details);
         let name = &component.meta().name.value;
-        let of_data = data_settings(*component, &checked.cluster.inventory).into_iter();
-        let of_data = of_data.map(|(option, value)| (name.clone(), option, value));
-        details.data_settings.extend(of_data);
+        let data_options = data_settings(*component, &checked.cluster.inventory).into_iter();
+        let data_options = data_options.map(|(option, value)| (name.clone(), option, value));
+        details.data_settings.extend(data_options);
     }
     let mut workloads = details.workloads;
     let mut inventory = checked.cluster.inventory.clone();
@@ -80,8 +80,8 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
             workload.resizing = workload.membership.default_resizing();
         }
     }
-    let unknown = details.unknown.into_iter();
-    let order = order(checked, &workloads);
+    let unknown = details.unknown_workloads.into_iter();
+    let order = start_order(checked, &workloads);
     host_services.sort_by(|a, b| a.member.name.cmp(&b.member.name));
     client_access.sort_by(|a, b| (a.protocol, &a.component).cmp(&(b.protocol, &b.component)));
     let declarations = checked.declarations.values();
@@ -108,44 +108,44 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         folder: checked.cluster.name.value.clone(),
         prefix: checked.cluster.identity().prefix.clone(),
         inventory,
-        journal: checked.cluster.journal_size(),
+        journal_size: checked.cluster.journal_size(),
         storage_class: checked.cluster.storage_class.clone().map(|set| set.value),
         delegated: lowering.delegated(),
         fallback_proxies: lowering.fallback_proxies(),
         member_network: target.member_network(&checked.cluster.inventory),
         shares_addresses: target.shares_addresses(),
         workloads,
-        declared: declared(checked),
+        declared_groups: declared_groups(checked),
         host_services,
-        floating: floating(checked),
+        floating_ips: floating_addresses(checked),
         flows: lowering.flows().to_vec(),
-        ingress: sorted(ingress.cloned()),
-        operators: sorted(operators.map(|network| network.value)),
+        ingress: sorted_unique(ingress.cloned()),
+        operators: sorted_unique(operators.map(|network| network.value)),
         scrapes: scrapes(checked),
         collectors: checked.cluster.collectors_on(target).cloned(),
         edges: edges(checked, &lowering),
         egress: lowering.egress(),
         egress_networks: lowering.egress_networks(),
         secrets: secrets(checked, logins),
-        logins: logins.iter().map(|set| set.value.clone()).collect(),
+        registry_logins: logins.iter().map(|set| set.value.clone()).collect(),
         settings,
         client_access,
         connection_files: checked.cluster.with_connection_files(),
         order,
         calls: calls(checked),
         operations,
-        comparisons,
+        drift_checks,
         drift_exporters: tell_differences.map(|(name, _)| name.clone()).collect(),
         rotations,
-        encrypted,
+        encryption_states,
         platform_provided: platform_provided(checked),
-        conditions: conditions(checked),
+        survival_conditions: conditions(checked),
         data_secrets: lowering.data_secrets.clone(),
         temporary_logins: details.temporary_logins,
         unreachable_stores: super::unreachable::unreachable(checked),
         automations: details.automations,
         probes: details.probes,
-        served: lowering.served_details(),
+        served_details: lowering.served_details(),
         facts: details.facts,
         client_routes: details.client_routes,
         data_settings: details.data_settings,
@@ -163,47 +163,47 @@ fn calls(checked: &Checked<'_>) -> BTreeMap<Name, BTreeSet<Name>> {
     });
     let calls = callers.filter_map(|component| {
         let name = &component.meta().name.value;
-        let behind = declarations.get(name)?.required_needs().filter_map(|need| {
+        let backend = declarations.get(name)?.required_needs().filter_map(|need| {
             let server = declarations.get(&need.endpoint.component)?;
-            let behind = server.endpoint(&need.endpoint.endpoint)?.behind.as_ref()?;
-            Some(&behind.component)
+            let backend = server.endpoint(&need.endpoint.endpoint)?.backend.as_ref()?;
+            Some(&backend.component)
         });
-        let called = needs.get(name)?.iter().copied().chain(behind);
+        let called = needs.get(name)?.iter().copied().chain(backend);
         Some((name.clone(), called.cloned().collect()))
     });
     calls.collect()
 }
 
 /// Each component in start order, after its dependencies.
-fn order(checked: &Checked<'_>, workloads: &[Workload]) -> Vec<StartStep> {
+fn start_order(checked: &Checked<'_>, workloads: &[Workload]) -> Vec<StartStep> {
     let components = checked.components.iter();
-    let watching: BTreeSet<&Name> = components
-        .filter(|component| component.collects() || !component.backs_up().is_empty())
+    let observers: BTreeSet<&Name> = components
+        .filter(|component| component.collects_metrics() || !component.backs_up().is_empty())
         .map(|component| &component.meta().name.value)
         .collect();
     let needs = all_needs(&checked.declarations).into_iter();
     let steps = needs.map(|(component, needs)| StartStep {
         component: component.clone(),
         after: needs.into_iter().cloned().collect(),
-        watches: watching.contains(component),
+        watches: observers.contains(component),
     });
     let mut steps: Vec<StartStep> = steps.collect();
-    plan::after_volume_owners(&mut steps, workloads);
-    plan::after_migrations(&mut steps, workloads);
+    plan::order_after_volume_owners(&mut steps, workloads);
+    plan::order_after_migrations(&mut steps, workloads);
     plan::order(steps)
 }
 
 /// All floating addresses, including those that the platform moves: names still refer to them.
-fn floating(checked: &Checked<'_>) -> Vec<FloatingIp> {
+fn floating_addresses(checked: &Checked<'_>) -> Vec<FloatingIp> {
     let site = &checked.site;
     let left = checked.cluster.components.iter().filter(|component| {
         site.platform_provided(&component.meta().name.value)
             == Some(PlatformService::VirtualAddress)
     });
-    let left = left.flat_map(|component| component.declare(site).floating);
+    let left = left.flat_map(|component| component.declare(site).floating_addresses);
     let declarations = checked.declarations.values();
-    let own = declarations.flat_map(|declaration| declaration.floating.iter().cloned());
-    sorted(own.chain(left))
+    let own = declarations.flat_map(|declaration| declaration.floating_addresses.iter().cloned());
+    sorted_unique(own.chain(left))
 }
 
 fn platform_provided(checked: &Checked<'_>) -> BTreeMap<Name, PlatformService> {
@@ -248,7 +248,7 @@ fn scrapes(checked: &Checked<'_>) -> Vec<Scrape> {
             port: metrics.port.clone(),
             path: metrics.path,
             parameters: metrics.parameters.clone(),
-            about: match (&metrics.probe_target, &metrics.sidecar_of) {
+            subject: match (&metrics.probe_target, &metrics.sidecar_of) {
                 (Some(asked), _) => ScrapeSubject::Probed {
                     group: asked.group.clone(),
                     port: asked.port.clone(),
@@ -276,7 +276,7 @@ fn conditions(checked: &Checked<'_>) -> Vec<Condition> {
     conditions
 }
 
-fn declared(checked: &Checked<'_>) -> BTreeMap<Name, DeclaredGroup> {
+fn declared_groups(checked: &Checked<'_>) -> BTreeMap<Name, DeclaredGroup> {
     let mut declared = BTreeMap::new();
     for component in &checked.components {
         let name = &component.meta().name;
@@ -291,7 +291,7 @@ fn declared(checked: &Checked<'_>) -> BTreeMap<Name, DeclaredGroup> {
             let of = DeclaredGroup {
                 component: name.value.clone(),
                 members: members.collect(),
-                spare: tolerated_failures(group, &declaration.survival),
+                tolerated_failures: tolerated_failures(group, &declaration.survival),
                 origin: name.origin.clone(),
             };
             declared.insert(group.name.clone(), of);
@@ -305,7 +305,7 @@ fn declared(checked: &Checked<'_>) -> BTreeMap<Name, DeclaredGroup> {
 fn tolerated_failures(group: &Group, conditions: &[Survival]) -> usize {
     let members = &group.members;
     let counted = conditions.iter().flat_map(|condition| &condition.of);
-    let foreign = missing(counted, members.iter().map(|member| &member.name));
+    let foreign = missing_from(counted, members.iter().map(|member| &member.name));
     let majority = group.quorum.map(|_| members.len() / 2 + 1);
     let counted = conditions.iter().filter_map(|condition| {
         let names = condition.of.iter();
@@ -316,19 +316,19 @@ fn tolerated_failures(group: &Group, conditions: &[Survival]) -> usize {
             own.saturating_sub(condition.minimum.saturating_sub(others))
         })
     });
-    let of_quorum = majority.map(|needed| members.len() - needed);
+    let quorum_tolerance = majority.map(|needed| members.len() - needed);
     let all_but_one = members.len().saturating_sub(1);
-    let allowed = counted.chain(of_quorum);
+    let allowed = counted.chain(quorum_tolerance);
     allowed.fold(all_but_one, usize::min)
 }
 
 /// A rotation without steps for each key that must keep its value.
-fn never_rotated(checked: &Checked<'_>) -> BTreeMap<SecretName, Rotation> {
+fn fixed_key_rotations(checked: &Checked<'_>) -> BTreeMap<SecretName, Rotation> {
     let keys = checked.cluster.keys.iter();
     let fixed = keys.filter(|(_, key)| !key.is_rotated).map(|(secret, _)| {
         let rotation = Rotation {
             secret: secret.clone(),
-            explains: Words::new(
+            explanation: Words::new(
                 "The description marks this key as never rotated: another key cannot decrypt what the application has stored. Keep a copy of it outside the cluster, because a restored backup needs it too.",
                 "描述中将该密钥标记为永不轮换：其他密钥无法解密应用已保存的数据。请在集群之外另存一份，因为恢复的备份同样需要它。",
             ),
@@ -353,7 +353,7 @@ fn data_secrets(checked: &Checked<'_>, rotations: &BTreeMap<SecretName, Rotation
     for component in &checked.components {
         let name = &component.meta().name.value;
         let declared = checked.declarations.get(name).into_iter();
-        let in_data = declared.flat_map(|declaration| &declaration.in_data);
+        let in_data = declared.flat_map(|declaration| &declaration.data_secrets);
         if !component.backs_up().is_empty() {
             found.passphrases.extend(in_data.map(variable));
         } else if stores.contains(&name) {
@@ -370,8 +370,8 @@ fn secrets(checked: &Checked<'_>, logins: &[Setting<RegistryLogin>]) -> Vec<Secr
         name: secret.value.clone(),
         purpose: Words::new("declared by the cluster", "由集群声明"),
         given: checked.cluster.given.get(&secret.value).cloned(),
-        form: key(&secret.value).and_then(|key| key.form),
-        in_data: key(&secret.value).is_some_and(|key| !key.is_rotated),
+        form: key(&secret.value).and_then(|key| key.format),
+        is_stored_in_data: key(&secret.value).is_some_and(|key| !key.is_rotated),
         owner: cluster.clone(),
         origin: secret.origin.clone(),
     });
@@ -384,7 +384,7 @@ fn secrets(checked: &Checked<'_>, logins: &[Setting<RegistryLogin>]) -> Vec<Secr
                 purpose: secret.purpose.clone(),
                 given: declaration.given.get(&secret.name).cloned(),
                 form: None,
-                in_data: declaration.in_data.contains(&secret.name),
+                is_stored_in_data: declaration.data_secrets.contains(&secret.name),
                 owner: component.clone(),
                 origin: secret.origin.clone(),
             })
@@ -402,7 +402,7 @@ fn secrets(checked: &Checked<'_>, logins: &[Setting<RegistryLogin>]) -> Vec<Secr
                 format!("{user} 在 {registry} 的口令或令牌"),
             )),
             form: None,
-            in_data: false,
+            is_stored_in_data: false,
             owner: cluster.clone(),
             origin: origin.clone(),
         }

@@ -19,7 +19,7 @@ pub(super) fn unreachable(checked: &Checked<'_>) -> Vec<UnreachableStore> {
     let open = declared().filter(|(_, declaration)| !declaration.ingress.is_empty());
     let mut next = Vec::from_iter(open.map(|(name, _)| name));
     for (name, client) in
-        declared().filter(|(name, declaration)| behind(name, declaration).is_empty())
+        declared().filter(|(name, declaration)| proxy_backends(name, declaration).is_empty())
     {
         let needed = client.needs.iter().map(|need| &need.endpoint.component);
         next.extend(needed.filter(|other| *other != name));
@@ -30,7 +30,7 @@ pub(super) fn unreachable(checked: &Checked<'_>) -> Vec<UnreachableStore> {
             next.extend(
                 declaration
                     .into_iter()
-                    .flat_map(|declaration| behind(name, declaration)),
+                    .flat_map(|declaration| proxy_backends(name, declaration)),
             );
         }
     }
@@ -38,11 +38,11 @@ pub(super) fn unreachable(checked: &Checked<'_>) -> Vec<UnreachableStore> {
     let stores = declared().filter(|(name, declaration)| {
         let mut endpoints = declaration.endpoints.iter();
         let has_login = endpoints.any(|one| one.login.is_some() && one.group().is_some());
-        has_login && behind(name, declaration).is_empty() && !reached.contains(name)
+        has_login && proxy_backends(name, declaration).is_empty() && !reached.contains(name)
     });
     let found = stores.map(|(store, _)| {
-        let proxy =
-            declared().find(|(name, declaration)| behind(name, declaration).contains(&store));
+        let proxy = declared()
+            .find(|(name, declaration)| proxy_backends(name, declaration).contains(&store));
         UnreachableStore {
             store: store.clone(),
             entry_point: proxy.map_or(store, |(name, _)| name).clone(),
@@ -52,12 +52,12 @@ pub(super) fn unreachable(checked: &Checked<'_>) -> Vec<UnreachableStore> {
 }
 
 /// The other components to which a proxy forwards its clients.
-fn behind<'d>(name: &Name, declaration: &'d Declaration) -> Vec<&'d Name> {
+fn proxy_backends<'d>(name: &Name, declaration: &'d Declaration) -> Vec<&'d Name> {
     let fronted = declaration.fronts.iter().map(|front| &front.endpoint);
     let balanced = declaration
         .endpoints
         .iter()
-        .filter_map(|one| one.behind.as_ref());
+        .filter_map(|one| one.backend.as_ref());
     let all = fronted.chain(balanced).map(|endpoint| &endpoint.component);
     all.filter(|other| *other != name).collect()
 }

@@ -14,7 +14,7 @@ use crate::report::Origin;
 use crate::targets::TARGETS;
 
 /// The option that places members on hosts.
-const ON: &str = "on";
+const PLACEMENT_OPTION: &str = "on";
 
 /// The unsupported settings of a target, sorted by the missing feature.
 pub(super) fn unsupported(
@@ -24,31 +24,31 @@ pub(super) fn unsupported(
     host_services: &[HostService],
     target: &dyn Platform,
 ) -> Vec<Unsupported> {
-    let mut missing = Missing {
+    let mut missing = UnsupportedSettings {
         target,
-        found: BTreeMap::new(),
+        by_option: BTreeMap::new(),
     };
-    missing.of_cluster(cluster);
+    missing.collect_from_cluster(cluster);
     for (component, records) in settings {
         let own: Vec<&Workload> = workloads
             .iter()
             .filter(|workload| &workload.component == component && workload.kind == Kind::Service)
             .collect();
         // Members that belong to hosts are on the hosts' networks on every target.
-        let of_hosts = !own.is_empty() && own.iter().all(|workload| workload.is_of_hosts());
+        let is_per_host = !own.is_empty() && own.iter().all(|workload| workload.is_per_host());
         for set in records {
-            if let Some(ability) = set.needs
-                && !(of_hosts && ability == TargetFeature::Networks)
+            if let Some(feature) = set.needs
+                && !(is_per_host && feature == TargetFeature::Networks)
             {
-                missing.need(ability, set.option, component.as_str(), &set.origin);
+                missing.need(feature, set.option, component.as_str(), &set.origin);
             }
-            if set.option == ON && moves(component, &own) {
+            if set.option == PLACEMENT_OPTION && may_move(component, &own) {
                 let placement = TargetFeature::Placement;
                 missing.need(placement, set.option, component.as_str(), &set.origin);
             }
         }
     }
-    missing.of_platform(cluster);
+    missing.collect_from_platform(cluster);
     if !target.sets_up_hosts() {
         for service in host_services {
             let component = &service.component;
@@ -58,7 +58,7 @@ pub(super) fn unsupported(
     }
     let mut accepted: BTreeMap<&Omitted, &Origin> = cluster.omitted_on(target).collect();
     let mut unsupported: Vec<Unsupported> = missing
-        .found
+        .by_option
         .into_iter()
         .map(|(what, said)| Unsupported {
             on: target.name(),
@@ -87,11 +87,11 @@ pub(super) fn unsupported(
 fn needs_acceptance(cluster: &Cluster, what: &Omitted, target: &dyn Platform) -> bool {
     match what {
         Omitted::Component(_) => true,
-        Omitted::TargetFeature(ability) => {
+        Omitted::TargetFeature(feature) => {
             let mut own = TARGETS.iter().filter(|other| cluster.is_for(**other));
             let first = own.clone().next();
             first.is_some_and(|first| first.name() == target.name())
-                && own.all(|other| !other.has(*ability))
+                && own.all(|other| !other.has(*feature))
         }
     }
 }
@@ -101,26 +101,27 @@ fn needs_acceptance(cluster: &Cluster, what: &Omitted, target: &dyn Platform) ->
 ///
 /// Only members with data, and those of the group with the component's name, count. Helpers such as exporters reach
 /// them over the network from any of their hosts, and the description does not place them.
-fn moves(component: &Name, workloads: &[&Workload]) -> bool {
-    let stays = |workload: &Workload| !workload.volumes.is_empty() || workload.is_of_hosts();
-    let are_members = |workload: &Workload| stays(workload) || &workload.name == component;
+fn may_move(component: &Name, workloads: &[&Workload]) -> bool {
+    let is_host_bound =
+        |workload: &Workload| !workload.volumes.is_empty() || workload.is_per_host();
+    let are_members = |workload: &Workload| is_host_bound(workload) || &workload.name == component;
     let has_members = workloads.iter().any(|workload| are_members(workload));
     workloads.iter().any(|workload| {
         let mut neighbours = workload.members.windows(2);
         (are_members(workload) || !has_members)
-            && !stays(workload)
+            && !is_host_bound(workload)
             && neighbours.any(|pair| pair[0].host != pair[1].host)
     })
 }
 
 /// The settings that need a missing feature, by option.
-struct Missing<'a> {
+struct UnsupportedSettings<'a> {
     target: &'a dyn Platform,
-    found: BTreeMap<Omitted, BTreeMap<Option<&'static str>, OptionUse>>,
+    by_option: BTreeMap<Omitted, BTreeMap<Option<&'static str>, OptionUse>>,
 }
 
-impl Missing<'_> {
-    fn of_cluster(&mut self, cluster: &Cluster) {
+impl UnsupportedSettings<'_> {
+    fn collect_from_cluster(&mut self, cluster: &Cluster) {
         let cluster_name = cluster.name.value.as_str();
         for claim in &cluster.survives {
             self.need(
@@ -166,7 +167,7 @@ impl Missing<'_> {
 
     /// For omitted components: settings for how the function works, which the platform does in its own way. It does
     /// honour references to other components.
-    fn of_platform(&mut self, cluster: &Cluster) {
+    fn collect_from_platform(&mut self, cluster: &Cluster) {
         for component in &cluster.components {
             if cluster
                 .delegated_to(self.target, component.as_ref())
@@ -186,14 +187,14 @@ impl Missing<'_> {
         }
     }
 
-    fn need(&mut self, ability: TargetFeature, option: &'static str, of: &str, origin: &Origin) {
-        if !self.target.has(ability) {
-            self.record(Omitted::TargetFeature(ability), Some(option), of, origin);
+    fn need(&mut self, feature: TargetFeature, option: &'static str, of: &str, origin: &Origin) {
+        if !self.target.has(feature) {
+            self.record(Omitted::TargetFeature(feature), Some(option), of, origin);
         }
     }
 
     fn record(&mut self, what: Omitted, option: Option<&'static str>, of: &str, origin: &Origin) {
-        let options = self.found.entry(what).or_default();
+        let options = self.by_option.entry(what).or_default();
         let unsupported_option = options.entry(option).or_insert_with(|| OptionUse {
             option,
             of: Vec::new(),

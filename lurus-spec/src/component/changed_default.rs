@@ -19,7 +19,7 @@ pub struct ChangedDefault {
     /// The new default, likewise.
     pub after: &'static str,
     /// The call that keeps the old value: `.session_mode(false)`.
-    pub keep: Cow<'static, str>,
+    pub keep_call: Cow<'static, str>,
     /// What clients will notice, as a part of a sentence.
     pub effect: &'static str,
     /// Whether it could lock clients out or starve them. `gen` then stops until the author keeps the old value or consents to the new one.
@@ -28,7 +28,7 @@ pub struct ChangedDefault {
 
 impl ChangedDefault {
     /// The option that records how far a store is encrypted.
-    pub const ENCRYPTION: &str = "encryption";
+    pub const ENCRYPTION_OPTION: &str = "encryption";
 
     /// That of a store which [is open without TLS](super::Component::is_open_without_tls), and once followed the cluster's encryption.
     pub(crate) fn of_open_store(
@@ -42,40 +42,40 @@ impl ChangedDefault {
         let handle = store.as_str().replace('-', "_");
         Vec::from_iter(before.allows_plain().then(|| Self {
             before: before.as_str(),
-            keep: format!("cluster.encryption_of(&{handle}, Encryption::{before:?})").into(),
+            keep_call: format!("cluster.encryption_of(&{handle}, Encryption::{before:?})").into(),
             effect,
             needs_consent,
-            ..TLS
+            ..TLS_CHANGE
         }))
     }
 }
 
-const TLS: ChangedDefault = ChangedDefault {
-    option: ChangedDefault::ENCRYPTION,
+const TLS_CHANGE: ChangedDefault = ChangedDefault {
+    option: ChangedDefault::ENCRYPTION_OPTION,
     since: "0.8.0",
     before: Encryption::Off.as_str(),
     after: Encryption::Required.as_str(),
-    keep: Cow::Borrowed(".encryption(Encryption::Off)"),
+    keep_call: Cow::Borrowed(".encryption(Encryption::Off)"),
     effect: "stores then refuse plaintext, and clients need the cluster's CA certificate; only `rollout` gets there without an outage",
     needs_consent: true,
 };
 
-const JOURNAL: ChangedDefault = ChangedDefault {
+const JOURNAL_CHANGE: ChangedDefault = ChangedDefault {
     option: "journal",
     since: "0.8.0",
     before: "0B",
     after: "2GiB",
-    keep: Cow::Borrowed(".journal(\"0B\")"),
+    keep_call: Cow::Borrowed(".journal(\"0B\")"),
     effect: "on hosts, members then log to the journal, and each gets a new container once",
     needs_consent: false,
 };
 
-const RUNBOOK: ChangedDefault = ChangedDefault {
+const RUNBOOK_CHANGE: ChangedDefault = ChangedDefault {
     option: "book",
     since: "0.8.0",
     before: "English, Chinese",
     after: "English",
-    keep: Cow::Borrowed(".book(Language::English).book(Language::Chinese)"),
+    keep_call: Cow::Borrowed(".book(Language::English).book(Language::Chinese)"),
     effect: "the Chinese pages of the runbook are then deleted",
     needs_consent: false,
 };
@@ -83,8 +83,11 @@ const RUNBOOK: ChangedDefault = ChangedDefault {
 impl Cluster {
     /// The cluster's own statements whose default a release has changed, each with what its change costs.
     pub(crate) fn changed_defaults(&self) -> Vec<(ChangedDefault, Option<OptionCost>)> {
-        let mut all = vec![(JOURNAL, Some(OptionCost::Recreate)), (RUNBOOK, None)];
-        let tls = (TLS, Some(OptionCost::Procedure));
+        let mut all = vec![
+            (JOURNAL_CHANGE, Some(OptionCost::Recreate)),
+            (RUNBOOK_CHANGE, None),
+        ];
+        let tls = (TLS_CHANGE, Some(OptionCost::Procedure));
         all.extend(self.encryption.is_none().then_some(tls));
         all.extend(self.lost_connection_files().map(|default| (default, None)));
         all
@@ -103,7 +106,7 @@ impl Cluster {
             since: "0.8.0",
             before: "false",
             after: "true",
-            keep: Cow::Owned(format!("cluster.connection_files(&{variable})")),
+            keep_call: Cow::Owned(format!("cluster.connection_files(&{variable})")),
             effect: "a service's files in `connections/` are then deleted, unless the description asks for them",
             needs_consent: false,
         })

@@ -21,7 +21,7 @@ pub struct Cluster {
     /// The cluster's name: the folder under `generated/`, and the base of project, scope and cluster names.
     pub name: Setting<Name>,
     /// The earlier name that its machines still use, if the cluster was renamed.
-    pub formerly: Option<Setting<Name>>,
+    pub former_name: Option<Setting<Name>>,
     /// The prefix before that name wherever other clusters have names too, if the description sets one.
     pub prefix: Option<Setting<Prefix>>,
     /// The languages of its runbook; empty means English.
@@ -31,7 +31,7 @@ pub struct Cluster {
     /// The network for components that do not name one, if the description sets it.
     pub network: Option<Setting<NetworkRef>>,
     /// Networks that are treated as private.
-    pub trusted: Vec<Setting<NetworkRef>>,
+    pub trusted_networks: Vec<Setting<NetworkRef>>,
     /// Those of them that may have public addresses.
     pub trusts_public: Vec<Setting<NetworkRef>>,
     /// The encryption state of traffic to stores.
@@ -92,7 +92,7 @@ pub struct Cluster {
     /// plaintext is no error.
     pub is_variant: bool,
     /// By component and member, the former host on which a pass of a move keeps it.
-    pub(crate) pinned: BTreeMap<Name, BTreeMap<Name, HostRef>>,
+    pub(crate) pinned_members: BTreeMap<Name, BTreeMap<Name, HostRef>>,
     /// The components, in the order in which they were added. The order has no effect.
     pub components: Vec<Box<dyn Component>>,
     /// Texts that the cluster's own setters rejected.
@@ -116,12 +116,12 @@ impl Cluster {
         let mut meta = Meta::new(name.into(), origin);
         Self {
             name: meta.name,
-            formerly: None,
+            former_name: None,
             prefix: None,
             languages: Vec::new(),
             inventory,
             network: None,
-            trusted: Vec::new(),
+            trusted_networks: Vec::new(),
             trusts_public: Vec::new(),
             encryption: None,
             encryption_of: BTreeMap::new(),
@@ -150,7 +150,7 @@ impl Cluster {
             rules: Vec::new(),
             requirements: Vec::new(),
             is_variant: false,
-            pinned: BTreeMap::new(),
+            pinned_members: BTreeMap::new(),
             components: Vec::new(),
             refused: std::mem::take(&mut meta.refused),
         }
@@ -170,7 +170,7 @@ impl Cluster {
             set_once(
                 &mut self.refused,
                 "formerly",
-                &mut self.formerly,
+                &mut self.former_name,
                 name,
                 help,
             );
@@ -192,7 +192,7 @@ impl Cluster {
 
     /// The name that its machines use.
     pub fn known_as(&self) -> &Setting<Name> {
-        self.formerly.as_ref().unwrap_or(&self.name)
+        self.former_name.as_ref().unwrap_or(&self.name)
     }
 
     /// Sets the prefix that is put before the cluster's name wherever it shares a namespace with
@@ -256,7 +256,8 @@ impl Cluster {
     #[must_use]
     #[track_caller]
     pub fn trusts(mut self, network: NetworkRef) -> Self {
-        self.trusted.push(Setting::new(network, Origin::caller()));
+        self.trusted_networks
+            .push(Setting::new(network, Origin::caller()));
         self
     }
 
@@ -468,7 +469,7 @@ impl Cluster {
                 earlier.find(|(on, from)| on.value == target.value && *from != collectors.value);
             self.refused.extend(first.map(|(first, _)| {
                 let places = [&first.origin, &target.origin];
-                Refused::second("monitors", places, "name one namespace for each target")
+                Refused::duplicate("monitors", places, "name one namespace for each target")
             }));
             self.monitors.push((target, collectors.value));
         }
@@ -486,7 +487,7 @@ impl Cluster {
     pub fn is_for(&self, target: &dyn Platform) -> bool {
         let is_in =
             |names: &[Setting<Name>]| names.iter().any(|set| set.value.as_str() == target.name());
-        (target.is_for_all() || is_in(&self.targets)) && !is_in(&self.without_targets)
+        (target.is_always_generated() || is_in(&self.targets)) && !is_in(&self.without_targets)
     }
 
     /// Runs another image wherever this cluster would run the first one: `.image(images::WEB, images::WEB_STAGING)`. Both are
@@ -634,7 +635,7 @@ impl Cluster {
             let first = earlier.find(|one| one.value.registry == login.registry);
             self.refused.extend(first.map(|first| {
                 let help = "use one login that can pull all images of this registry";
-                Refused::second("registry_login", [&first.origin, &password.origin], help)
+                Refused::duplicate("registry_login", [&first.origin, &password.origin], help)
             }));
             self.logins.push(Setting::new(login, password.origin));
         }
@@ -644,7 +645,7 @@ impl Cluster {
     /// Declares a generated key, and returns it for `.env(…)`: `cluster.key("n8n-key", Key::hex(64))`.
     #[track_caller]
     pub fn key(&mut self, name: impl Into<Input<SecretName>>, key: Key) -> Value {
-        if let Some(why) = key.form.and_then(|form| form.validation_error()) {
+        if let Some(why) = key.format.and_then(|form| form.validation_error()) {
             self.refused.push(Refused {
                 option: "key",
                 text: key.to_string(),
@@ -817,14 +818,14 @@ impl Cluster {
     pub(crate) fn loss_reason<'a>(&'a self, meta: &'a Meta) -> Option<&'a str> {
         let mut claims = self.recovers.iter();
         let excepted = claims.find_map(|claim| claim.value.except.get(&meta.name.value));
-        let of_cluster = self.may_be_lost.as_ref();
-        let stated = meta.may_be_lost.as_ref().or(of_cluster);
+        let cluster_reason = self.may_be_lost.as_ref();
+        let stated = meta.may_be_lost.as_ref().or(cluster_reason);
         let stated = stated.map(|set| set.value.as_str());
         stated.or(excepted.map(|set| set.value.as_str()))
     }
 
     /// Whether the data of a component may be lost.
-    pub(crate) fn may_lose(&self, meta: &Meta) -> bool {
+    pub(crate) fn may_lose_data(&self, meta: &Meta) -> bool {
         self.disposable.is_some() || self.loss_reason(meta).is_some()
     }
 }

@@ -68,7 +68,7 @@ pub struct WalArchiveGroup {
     /// The port for SQL.
     pub sql: PortName,
     /// The data directory in a member.
-    pub folder: AbsPath,
+    pub data_dir: AbsPath,
 }
 
 /// A program that backs up a component's data, restores it, and runs restore tests.

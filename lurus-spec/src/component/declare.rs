@@ -40,7 +40,7 @@ pub struct Site<'a> {
     /// result of a task.
     pub exports_host_metrics: bool,
     /// The description, for questions about other components.
-    pub(crate) described: &'a Cluster,
+    pub(crate) description: &'a Cluster,
     /// The target platform when the view is of one target; `None` when it is of the cluster as described.
     pub(crate) platform: Option<TargetView<'a>>,
 }
@@ -72,7 +72,7 @@ pub struct Declaration {
     /// The names that it serves to users, for components that stand between users and services.
     pub edge: Option<Edge>,
     /// The names of `edge` that also match every subdomain.
-    pub edge_below: BTreeSet<DomainName>,
+    pub wildcard_names: BTreeSet<DomainName>,
     /// How it treats clients, if it stands between users and services.
     pub edge_options: EdgeOptions,
     /// Its own users at other components, for logging in there.
@@ -81,7 +81,7 @@ pub struct Declaration {
     /// keep their addresses.
     pub pins: Vec<EndpointRef>,
     /// Virtual IP addresses, which move between hosts with the member that serves them.
-    pub floating: Vec<FloatingIp>,
+    pub floating_addresses: Vec<FloatingIp>,
     /// Connections into the component from outside the cluster.
     pub ingress: Vec<Ingress>,
     /// Connections to addresses outside the cluster, besides the endpoints in `needs`.
@@ -105,7 +105,7 @@ pub struct Declaration {
     pub given: BTreeMap<SecretName, Words>,
     /// Those of its secrets whose values its programs store in their data at the first start, such as the passwords of
     /// database roles. The data keeps such a value when the secret changes.
-    pub in_data: BTreeSet<SecretName>,
+    pub data_secrets: BTreeSet<SecretName>,
     /// Those of its secrets with which an application may encrypt stored data. Such a key rotates only when it is named, its old
     /// value is kept, and the restore of a site requires it.
     pub keys: BTreeSet<SecretName>,
@@ -139,8 +139,8 @@ pub enum Speaks {
     /// - open the ports of its state, and list them in [`Group::tls_ports`] and [`Group::twin_ports`];
     /// - send each client to the right port, with [`Endpoint::with_tls_port`];
     /// - give its members certificates, with [`Lowering::certified`](crate::component::Lowering::certified);
-    /// - use TLS between its members once [`Encryption::is_used`] is true, because the checks and the runbook rely on that;
-    /// - implement [`Component::encrypted`], if running members have to be reconfigured before a step, can list their plaintext
+    /// - use TLS between its members once [`Encryption::clients_use_tls`] is true, because the checks and the runbook rely on that;
+    /// - implement [`Component::encryption_steps`], if running members have to be reconfigured before a step, can list their plaintext
     ///   clients, or require client certificates.
     Tls,
 }
@@ -162,12 +162,12 @@ pub struct Group {
     /// one may reach the other, so that clients in the neighbouring encryption state can connect.
     pub twin_ports: Vec<[PortName; 2]>,
     /// Ports that listen for datagrams (UDP) besides connections (TCP).
-    pub datagrams: Vec<PortName>,
+    pub udp_ports: Vec<PortName>,
     /// The secret that its HTTP clients have to send as the user name of basic authentication, with an empty password.
     pub token: Option<SecretName>,
     /// Ports on which its programs always listen, regardless of their configuration. Clients still connect to the ports
     /// of the members.
-    pub inside: BTreeMap<PortName, Port>,
+    pub container_ports: BTreeMap<PortName, Port>,
     /// True for a task, which runs to completion instead of serving.
     pub task: bool,
     /// True for a task that runs on a schedule instead of once.
@@ -176,13 +176,13 @@ pub struct Group {
     /// member.
     pub flushes: bool,
     /// How to check over the network that a member serves; `None` when no port answers.
-    pub ready: Option<Probe>,
+    pub readiness: Option<Probe>,
     /// Name of its image in the inventory, when it differs from the component's image.
     pub image: Option<&'static str>,
     /// True when its members run directly on their hosts, outside any container.
     pub on_host: bool,
     /// True for per-host agents such as node-exporter: one per host, never moved to another.
-    pub of_hosts: bool,
+    pub is_per_host: bool,
     /// How to give the group more members, for advice in findings.
     pub scale_out: ScaleOut,
     /// True when other members must address its members by a name with a dot in it, on every
@@ -227,7 +227,7 @@ pub struct GroupMember {
     /// Where the memory limit was set; the place of the component if it was not set.
     pub memory_origin: Origin,
     /// The member that this one replicates. The two must not share a host.
-    pub copy_of: Option<Name>,
+    pub replica_of: Option<Name>,
     /// Where its placement was written.
     pub origin: Origin,
 }
@@ -338,7 +338,7 @@ impl<'a> Site<'a> {
 
     /// How far a component serves TLS: [`Encryption::Off`] for one that cannot.
     pub fn encryption(&self, component: &Name) -> Encryption {
-        self.described
+        self.description
             .encryption_at(component)
             .unwrap_or(Encryption::Off)
     }
@@ -351,21 +351,23 @@ impl<'a> Site<'a> {
 
     /// The component that keeps backups of this one.
     pub(crate) fn backed_up_by(&self, component: &Name) -> Option<&'a Name> {
-        let here = self.components().into_iter();
+        let components = self.components().into_iter();
         let keeps = |other: &&dyn Component| other.backs_up().contains(&component);
-        here.filter(keeps).map(name_of).next()
+        components.filter(keeps).map(name_of).next()
     }
 
     /// What happens to the data of a component; `None` if there is no such component, or if it says
     /// nothing.
     pub(crate) fn data_of(&self, component: &Name) -> Option<Data> {
-        let mut here = self.components().into_iter();
-        here.find(|other| name_of(*other) == component)?.data(self)
+        let mut components = self.components().into_iter();
+        components
+            .find(|other| name_of(*other) == component)?
+            .data(self)
     }
 
     pub(crate) fn components(&self) -> Vec<&'a dyn Component> {
         let platform = self.platform.map(|target| target.platform);
-        self.described.components_on(platform)
+        self.description.components_on(platform)
     }
 
     /// The service that the platform provides in place of this component, if the component is left out. Whatever needs
@@ -378,9 +380,9 @@ impl<'a> Site<'a> {
     }
 
     /// True when the platform provides this service itself.
-    pub fn does(&self, duty: PlatformService) -> bool {
+    pub fn platform_provides(&self, service: PlatformService) -> bool {
         self.platform
-            .is_some_and(|on| on.platform.platform_services().contains(&duty))
+            .is_some_and(|on| on.platform.platform_services().contains(&service))
     }
 
     /// False on a target for development, for a component that [differs there](Component::differs_in_development).
@@ -391,7 +393,7 @@ impl<'a> Site<'a> {
     /// Whether a provisioner creates the volumes on this target.
     pub(crate) fn has_storage_class(&self) -> bool {
         let provisions = self.platform.is_some_and(|on| on.platform.moves_members());
-        provisions && self.described.storage_class.is_some()
+        provisions && self.description.storage_class.is_some()
     }
 
     /// The host behind a handle; `None` when the handle belongs to another site.
@@ -483,7 +485,7 @@ pub(crate) fn place_on(
                 .collect(),
             memory: meta.memory_or(memory),
             memory_origin: memory_origin.clone(),
-            copy_of: None,
+            replica_of: None,
             origin: placed.clone(),
         })
         .collect()
@@ -513,16 +515,16 @@ impl Group {
             peer_ports: Vec::new(),
             tls_ports: Vec::new(),
             twin_ports: Vec::new(),
-            datagrams: Vec::new(),
+            udp_ports: Vec::new(),
             token: None,
-            inside: BTreeMap::new(),
+            container_ports: BTreeMap::new(),
             task: false,
             scheduled: false,
             flushes: false,
-            ready: None,
+            readiness: None,
             image: None,
             on_host: false,
-            of_hosts: false,
+            is_per_host: false,
             full_names: false,
             scale_out: ScaleOut::WithHosts,
         }

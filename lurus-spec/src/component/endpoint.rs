@@ -27,23 +27,23 @@ pub struct Endpoint {
     /// Further logins. Clients ask for one by the name of its user.
     pub logins: Vec<Login>,
     /// The most connections that a user may have to one member, for users with a limit of their own.
-    pub limits: BTreeMap<String, u32>,
+    pub user_connection_limits: BTreeMap<String, u32>,
     /// The most connections that all clients together may open to one member, if the product has a limit.
     pub connections: Option<u32>,
     /// The longest time that a client may wait for more of a response, and where that was set. Proxies in between must
     /// not time out earlier.
     pub patience: Option<Setting<Duration>>,
     /// The names that clients can ask for behind it, such as databases.
-    pub inside: Vec<String>,
+    pub resource_names: Vec<String>,
     /// Whether clients may ask for other names, too, such as databases that an application creates.
-    pub open_ended: bool,
+    pub allows_other_names: bool,
     /// The endpoint to which it forwards its clients. Clients use the login and the names of that endpoint. If that is
     /// of the same component, this group is its agent: clients of that endpoint use it where it is on their own host.
-    pub behind: Option<EndpointRef>,
+    pub backend: Option<EndpointRef>,
     /// Whether each transaction of a client may get another connection to the endpoint behind it.
     pub pools_transactions: bool,
     /// Where it forwards requests; empty when it answers them itself.
-    pub hands_on: Vec<ForwardedRoute>,
+    pub forwarded_routes: Vec<ForwardedRoute>,
     /// How the traffic between clients and the endpoint is protected.
     pub transport: Transport,
     /// The port for clients without TLS support, while it is open and differs from that of
@@ -98,7 +98,7 @@ pub enum Transport {
 impl Transport {
     /// What clients of a member of the cluster use in this state.
     pub fn of(state: Encryption) -> Self {
-        match state.is_used() {
+        match state.clients_use_tls() {
             true => Self::Verified {
                 authorities: Some(checked(Tls::AUTHORITY)),
             },
@@ -107,7 +107,7 @@ impl Transport {
     }
 
     /// Whether it is TLS with certificates from the cluster's own CA.
-    pub(crate) fn is_of_cluster(&self) -> bool {
+    pub(crate) fn uses_cluster_ca(&self) -> bool {
         matches!(self, Self::Verified { authorities: Some(file) } if file.as_str() == Tls::AUTHORITY)
     }
 }
@@ -128,7 +128,7 @@ impl Endpoint {
     }
 
     /// An endpoint outside the cluster, without a login or a connection limit.
-    pub fn outside(
+    pub fn external(
         name: impl Into<PortName>,
         protocol: &'static str,
         remote: ExternalServer,
@@ -149,14 +149,14 @@ impl Endpoint {
             reach,
             login: None,
             logins: Vec::new(),
-            limits: BTreeMap::new(),
+            user_connection_limits: BTreeMap::new(),
             connections: None,
             patience: None,
-            inside: Vec::new(),
-            open_ended: false,
-            behind: None,
+            resource_names: Vec::new(),
+            allows_other_names: false,
+            backend: None,
             pools_transactions: false,
-            hands_on: Vec::new(),
+            forwarded_routes: Vec::new(),
             transport: Transport::Plaintext,
             plaintext_port: None,
             role_holder: None,
@@ -168,7 +168,8 @@ impl Endpoint {
     /// [`Transport::of`] instead.
     #[must_use]
     pub fn with_tls_port(mut self, state: Encryption, tls_port: impl Into<PortName>) -> Self {
-        if let (true, ServedBy::ByGroup { port, .. }) = (state.is_used(), &mut self.served) {
+        if let (true, ServedBy::ByGroup { port, .. }) = (state.clients_use_tls(), &mut self.served)
+        {
             let plain = std::mem::replace(port, tls_port.into());
             self.plaintext_port = state.allows_plain().then_some(plain);
             self.transport = Transport::of(state);
@@ -177,16 +178,16 @@ impl Endpoint {
     }
 
     /// The member that holds the role, if the description fixes it; `None` when the members elect it at run time.
-    pub(crate) fn holder(&self) -> Option<&Name> {
+    pub(crate) fn fixed_role_holder(&self) -> Option<&Name> {
         match self.role_holder.as_ref()? {
-            RoleHolder::By(member) => Some(member),
-            RoleHolder::Lock(_) | RoleHolder::Following(_) | RoleHolder::All => None,
+            RoleHolder::Fixed(member) => Some(member),
+            RoleHolder::Lock(_) | RoleHolder::Followers(_) | RoleHolder::All => None,
         }
     }
 
     /// The endpoint to which this one passes connections without reading them.
-    pub(crate) fn passes_on(&self) -> Option<&EndpointRef> {
-        self.behind.as_ref().filter(|_| self.protocol == "tcp")
+    pub(crate) fn passthrough_backend(&self) -> Option<&EndpointRef> {
+        self.backend.as_ref().filter(|_| self.protocol == "tcp")
     }
 
     /// The group and port that serve it; `None` when it is outside the cluster.

@@ -27,7 +27,7 @@ pub(crate) enum ProxyChoice<'a> {
     Remote {
         entry_point: EntryPoint<'a>,
         /// The hosts that lack one.
-        unserved: BTreeSet<HostRef>,
+        unserved_hosts: BTreeSet<HostRef>,
         /// The group that would serve all of them, if it ran on those hosts too.
         nearest: EntryPoint<'a>,
     },
@@ -68,12 +68,12 @@ impl<'a> ProxyChoice<'a> {
             other.is_interchangeable_with(&nearest) && !hosts.is_disjoint(&other.group.hosts())
         }));
         let served: BTreeSet<HostRef> = used.iter().flat_map(|it| it.group.hosts()).collect();
-        let unserved = &hosts - &served;
-        Some(match unserved.is_empty() {
+        let unserved_hosts = &hosts - &served;
+        Some(match unserved_hosts.is_empty() {
             true => Self::Colocated(used),
             false => Self::Remote {
                 entry_point: first,
-                unserved,
+                unserved_hosts,
                 nearest,
             },
         })
@@ -137,7 +137,7 @@ pub(crate) fn entry_points<'a>(
     match endpoint.reach {
         Reach::Each | Reach::Any => {
             let agents = provider.endpoints.iter();
-            let agents = agents.filter(|other| other.behind.as_ref() == Some(wanted));
+            let agents = agents.filter(|other| other.backend.as_ref() == Some(wanted));
             let all = [endpoint].into_iter().chain(agents);
             all.filter_map(|item| at(component, item.group()?))
                 .collect()

@@ -13,10 +13,10 @@ literal! {
     /// Bad: `https://api.example.com/v1`, `api.example.com:443`, `*.example.com`, `10.20.0.1/16`.
     ///
     /// Exists because it becomes part of the rules for outgoing connections.
-    pub struct Whereabouts(check_whereabouts);
+    pub struct Whereabouts(check_external_host);
 }
 
-fn check_whereabouts(text: &str) -> Result<(), LiteralError> {
+fn check_external_host(text: &str) -> Result<(), LiteralError> {
     let read: Result<ExternalHost, LiteralError> = text.parse();
     read.map(drop)
 }

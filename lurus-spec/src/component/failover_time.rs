@@ -11,7 +11,7 @@ use crate::model::HostRef;
 pub(crate) struct FailoverTime {
     pub(crate) steps: Vec<(Duration, &'static str)>,
     /// The hosts whose loss starts it, if those are not the component's own.
-    pub(crate) after_losing: Option<BTreeSet<HostRef>>,
+    pub(crate) trigger_hosts: Option<BTreeSet<HostRef>>,
     /// What can make it longer than the sum.
     pub(crate) exclusions: Vec<&'static str>,
     /// What its timers cost.
@@ -34,7 +34,7 @@ pub(crate) struct FailoverTime {
 pub(crate) struct Promotion {
     /// What has to be left, as in `Survival`.
     pub(crate) description: Words,
-    pub(crate) of: Vec<Name>,
+    pub(crate) members: Vec<Name>,
     /// The number that may be lost, for any size of the group.
     pub(crate) tolerated_losses: fn(usize) -> usize,
 }
@@ -47,6 +47,6 @@ impl FailoverTime {
 }
 
 /// `28.5s`, where `Display` prints `28500ms`.
-pub(crate) fn seconds(time: Duration) -> String {
+pub(crate) fn format_seconds(time: Duration) -> String {
     format!("{}s", time.as_millis() as f64 / 1000.0)
 }

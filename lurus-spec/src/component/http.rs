@@ -29,7 +29,7 @@ pub(crate) struct HttpSite {
     pub(crate) name: Option<DomainName>,
     pub(crate) routes: Vec<HttpRoute>,
     /// The beginnings of the paths that it refuses.
-    pub(crate) denied: Vec<String>,
+    pub(crate) denied_prefixes: Vec<String>,
     /// Whether it asks for a password.
     pub(crate) has_login: bool,
     /// The settings that only the proxy itself can honour, by their options.

@@ -42,9 +42,9 @@ pub struct Lowering<'a> {
     members: BTreeMap<Name, Vec<Member>>,
     flows: Vec<Flow>,
     /// Indices into `flows` by the group that accepts the connections, so that each access list finds its own quickly.
-    arriving: BTreeMap<Name, Vec<usize>>,
+    inbound_flows: BTreeMap<Name, Vec<usize>>,
     /// Groups whose addresses a client looks up only once.
-    pinned: BTreeSet<&'a Name>,
+    stable_address_groups: BTreeSet<&'a Name>,
     /// Of every described component, whether this target runs it or not.
     http: BTreeMap<&'a Name, Http>,
     /// The first public name that leads to each component.
@@ -79,24 +79,27 @@ impl<'a> Lowering<'a> {
                     share_ports(&mut members);
                 }
                 if !platform.shares_addresses() {
-                    listen_inside(&mut members, &group.inside);
+                    use_container_ports(&mut members, &group.container_ports);
                 }
                 (group.name.clone(), members)
             })
             .collect();
         let flows = flows_of(declarations);
-        let mut arriving: BTreeMap<Name, Vec<usize>> = BTreeMap::new();
+        let mut inbound_flows: BTreeMap<Name, Vec<usize>> = BTreeMap::new();
         for (index, flow) in flows.iter().enumerate() {
-            arriving.entry(flow.to.clone()).or_default().push(index);
+            inbound_flows
+                .entry(flow.to.clone())
+                .or_default()
+                .push(index);
         }
-        let pinned = declarations
+        let stable_address_groups = declarations
             .values()
             .flat_map(|declaration| &declaration.pins)
             // Addresses that the platform provides are stable anyway.
             .flat_map(|endpoint| entry_points(declarations, endpoint))
-            .map(|entrance| &entrance.group.name)
+            .map(|entry_point| &entry_point.group.name)
             .collect();
-        let described = site.described.components.iter();
+        let described = site.description.components.iter();
         let http = described.map(|component| (name_of(component.as_ref()), component.http_role()));
         let mut needs: BTreeMap<_, Vec<_>> = BTreeMap::new();
         let mut metrics: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -118,8 +121,8 @@ impl<'a> Lowering<'a> {
             declarations,
             members,
             flows,
-            arriving,
-            pinned,
+            inbound_flows,
+            stable_address_groups,
             data_secrets: DataSecrets::default(),
         };
         lowering.public_names = lowering.first_public_names();
@@ -144,7 +147,7 @@ impl<'a> Lowering<'a> {
     }
 
     /// Whether the target has a feature.
-    pub(crate) fn has(&self, feature: crate::model::TargetFeature) -> bool {
+    pub(crate) fn has_feature(&self, feature: crate::model::TargetFeature) -> bool {
         self.platform.has(feature)
     }
 
@@ -177,19 +180,19 @@ impl<'a> Lowering<'a> {
     /// Proxies keep no data, and a restore needs the backups, so those are left out.
     pub(crate) fn clients(&self, store: &Name) -> Vec<Client<'_>> {
         let is_of_store = |needed: &super::EndpointRef| {
-            let behind = |front: &super::EndpointRef| self.endpoint(front)?.behind.clone();
+            let backend_of = |front: &super::EndpointRef| self.endpoint(front)?.backend.clone();
             // The store, or one or two proxies and then the store.
-            let mut path = std::iter::successors(Some(needed.clone()), behind).take(3);
+            let mut path = std::iter::successors(Some(needed.clone()), backend_of).take(3);
             path.any(|endpoint| endpoint.component == *store)
         };
-        let described = self.site.described.components.iter();
+        let described = self.site.description.components.iter();
         let backups = described.filter(|item| !item.backs_up().is_empty());
         let backups = BTreeSet::from_iter(backups.map(|item| name_of(item.as_ref())));
         let mut clients = Vec::new();
         for (other, declared) in self.declarations() {
             let mut endpoints = declared.endpoints.iter();
             let is_proxy =
-                !declared.fronts.is_empty() || endpoints.any(|item| item.behind.is_some());
+                !declared.fronts.is_empty() || endpoints.any(|item| item.backend.is_some());
             if is_proxy || other == store {
                 continue;
             }
@@ -248,21 +251,21 @@ impl<'a> Lowering<'a> {
             .get(component)
             .and_then(|declaration| declaration.group(group));
         let image = match declared.and_then(|group| group.image) {
-            Some(custom_image) => self.pinned(custom_image),
+            Some(custom_image) => self.pinned_image(custom_image),
             None => self.image(meta),
         };
         Workload {
             stack: meta.stack(),
             summary: summary.into(),
             members: self.members(group).to_vec(),
-            tls: self.trusting(component, group),
+            tls: self.client_tls(component, group),
             token: self.token(group).cloned(),
-            ready: declared.and_then(|group| group.ready.clone()),
-            stable_address: self.pinned.contains(group),
+            readiness: declared.and_then(|group| group.readiness.clone()),
+            stable_address: self.stable_address_groups.contains(group),
             roles: self.roles(component, group),
-            inside: declared
+            internal_ports: declared
                 .filter(|_| self.platform.shares_addresses())
-                .map_or_default(|group| group.inside.clone()),
+                .map_or_default(|group| group.container_ports.clone()),
             ..Workload::new(group, component, image, resources)
         }
     }
@@ -270,8 +273,8 @@ impl<'a> Lowering<'a> {
     /// The folder on each host with the metrics that its scheduled tasks and the host itself write to files; `None` if the
     /// target does not set up hosts.
     pub(crate) fn task_metrics_dir(&self) -> Option<AbsPath> {
-        let is_there = self.platform.sets_up_hosts();
-        is_there.then(|| task_metrics_dir(self.site.identity()))
+        let is_on_hosts = self.platform.sets_up_hosts();
+        is_on_hosts.then(|| task_metrics_dir(self.site.identity()))
     }
 
     /// The settings that members need to elect a leader through the platform; `None` if the platform does not support
@@ -310,7 +313,7 @@ impl<'a> Lowering<'a> {
     ///
     /// # Panics
     /// When the inventory has no such image. The checks report that earlier, for every image that a declaration names.
-    pub(crate) fn pinned(&self, image: &str) -> Image {
+    pub(crate) fn pinned_image(&self, image: &str) -> Image {
         let pin = self.site.inventory.image(image);
         pin.expect("the images of a checked declaration are pinned")
             .image
@@ -329,7 +332,7 @@ impl<'a> Lowering<'a> {
 }
 
 /// True when an image has this release or a newer one. A tag without a number, such as `latest`, counts as new.
-pub(crate) fn is_since(image: &Image, release: &[u64]) -> bool {
+pub(crate) fn is_at_least_version(image: &Image, release: &[u64]) -> bool {
     let version = image.version();
     version.is_empty() || version.as_slice() >= release
 }
@@ -360,7 +363,7 @@ fn share_ports(members: &mut [Member]) {
 }
 
 /// Replaces the ports of members with the ports on which their programs always listen.
-fn listen_inside(members: &mut [Member], inside: &BTreeMap<PortName, Port>) {
+fn use_container_ports(members: &mut [Member], inside: &BTreeMap<PortName, Port>) {
     for port in members.iter_mut().flat_map(|member| &mut member.ports) {
         if let Some(number) = inside.get(&port.name) {
             port.port = *number;
@@ -381,7 +384,7 @@ fn members_of(group: &Group, site: &Site<'_>) -> Vec<Member> {
                 host: host.name.clone(),
                 address: host.address_on(&network)?.ip,
                 network,
-                of_host: group.of_hosts,
+                is_host_bound: group.is_per_host,
                 full_name: group.full_names,
                 ports: member
                     .ports
@@ -390,7 +393,7 @@ fn members_of(group: &Group, site: &Site<'_>) -> Vec<Member> {
                         Some(MemberPort {
                             name: port.name.clone(),
                             port: *port.port.as_ref().ok()?,
-                            datagrams: group.datagrams.contains(&port.name),
+                            has_udp: group.udp_ports.contains(&port.name),
                             origin: port.origin.clone(),
                         })
                     })

@@ -62,19 +62,19 @@ pub use endpoint::{
 };
 pub(crate) use entry_point::{EntryPoint, ProxyChoice, entry_points};
 pub use external::{OutboundConnection, Whereabouts};
-pub(crate) use failover_time::{FailoverTime, Promotion, seconds};
+pub(crate) use failover_time::{FailoverTime, Promotion, format_seconds};
 pub use http::Http;
 pub(crate) use http::{HttpRoute, HttpSite};
 pub use leftover::Leftover;
 pub(crate) use leftover::NamedValue;
-pub(crate) use lowering::{Client, image_of, is_since};
+pub(crate) use lowering::{Client, image_of, is_at_least_version};
 pub use lowering::{Lowering, Peer, ResolvedEndpoint};
 pub(crate) use path_pattern::PathPattern;
 pub use path_pattern::RoutePattern;
 pub use recovery_objectives::Promise;
 pub use rule::{Check, Rule};
-pub(crate) use rule::{at_each, did_you_mean, ticked};
-pub(crate) use value::{FreeText, TextLocation, optional};
+pub(crate) use rule::{backticked, did_you_mean, label_origins};
+pub(crate) use value::{FreeText, TextLocation, optional_endpoints};
 pub use value::{IntoValue, Own, Part, Value};
 pub use view::{Checked, View};
 pub(crate) use view::{declaration_of, name_of};
@@ -130,7 +130,7 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     }
 
     /// True for a component that collects metrics from others. Without any such component, no exporters run.
-    fn collects(&self) -> bool {
+    fn collects_metrics(&self) -> bool {
         false
     }
 
@@ -169,8 +169,8 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     ///
     /// The default is enough unless the value of an option has setters of its own, and is not among [`values`](Component::values).
     fn refused(&self) -> Vec<&Refused> {
-        let of_values = self.values().into_iter().flat_map(Value::refused);
-        self.meta().refused.iter().chain(of_values).collect()
+        let value_refusals = self.values().into_iter().flat_map(Value::refused);
+        self.meta().refused.iter().chain(value_refusals).collect()
     }
 
     /// The values that the author gave this component. The checks verify that everything they ask
@@ -223,7 +223,7 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
 
     /// True if its description claims that the backups survive an intruder on the hosts. Recovery claims are then always checked against
     /// [`Component::offsite_objectives`].
-    fn claims_break_in(&self) -> bool {
+    fn claims_intrusion_survival(&self) -> bool {
         false
     }
 
@@ -282,7 +282,7 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     /// How to detect drift, for `cargo xtask status`: whatever people can change by hand while it
     /// runs, such as roles, streams and settings. Files, images and containers are compared without
     /// its help.
-    fn comparisons(&self, _lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+    fn drift_checks(&self, _lowering: &Lowering<'_>) -> Vec<DriftCheck> {
         Vec::new()
     }
 
@@ -290,7 +290,7 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
     /// [`Speaks::Tls`]. [`EncryptionState::state`] is filled in afterwards.
     ///
     /// With the default, each step is only a rolling restart, and plaintext clients are not detected.
-    fn encrypted(&self, _lowering: &Lowering<'_>) -> EncryptionState {
+    fn encryption_steps(&self, _lowering: &Lowering<'_>) -> EncryptionState {
         EncryptionState::default()
     }
 

@@ -21,18 +21,18 @@ literal! {
 pub(crate) struct PathPattern {
     pub(crate) text: RoutePattern,
     /// Each path that it matches begins with one of these. There is at least one.
-    pub(crate) beginnings: Vec<String>,
+    pub(crate) prefixes: Vec<String>,
 }
 
 impl PathPattern {
     pub(crate) fn new(text: RoutePattern) -> Self {
-        let beginnings = beginnings(text.as_str()).expect("a pattern has been checked");
-        Self { text, beginnings }
+        let prefixes = literal_prefixes(text.as_str()).expect("a pattern has been checked");
+        Self { text, prefixes }
     }
 
     /// Whether it may match a path that begins so, for a router that ignores case.
     pub(crate) fn overlaps(&self, prefix: &str) -> bool {
-        self.beginnings.iter().any(|candidate| {
+        self.prefixes.iter().any(|candidate| {
             let mut both = candidate.bytes().zip(prefix.bytes());
             both.all(|(candidate, other)| candidate.eq_ignore_ascii_case(&other))
         })
@@ -40,10 +40,10 @@ impl PathPattern {
 
     /// The directories with which all its paths begin, from the longest to `/`.
     pub(crate) fn directories(&self) -> impl Iterator<Item = &str> {
-        let first = &self.beginnings[0];
+        let first = &self.prefixes[0];
         let all = first.rmatch_indices('/').map(|(at, _)| &first[..=at]);
         all.filter(|common| {
-            self.beginnings
+            self.prefixes
                 .iter()
                 .all(|prefix| prefix.starts_with(common))
         })
@@ -53,11 +53,11 @@ impl PathPattern {
 fn check(text: &str) -> Result<(), LiteralError> {
     let refusal =
         |why: String| LiteralError::not_a("the regular expression of a route", text, &why);
-    beginnings(text).map(drop).map_err(refusal)
+    literal_prefixes(text).map(drop).map_err(refusal)
 }
 
-fn beginnings(text: &str) -> Result<Vec<String>, String> {
-    let hir = parsed(text)?;
+fn literal_prefixes(text: &str) -> Result<Vec<String>, String> {
+    let hir = parse_pattern(text)?;
     if !hir.properties().look_set_prefix().contains(Look::Start) {
         return Err(r"it could match in the middle of a path; begin it and each of its alternatives with `^/`, as in `^/.*\.php$`".to_owned());
     }
@@ -76,7 +76,7 @@ fn beginnings(text: &str) -> Result<Vec<String>, String> {
     }
 }
 
-fn parsed(text: &str) -> Result<Hir, String> {
+fn parse_pattern(text: &str) -> Result<Hir, String> {
     if text.len() > 1000 {
         return Err("it has more than 1,000 characters; split it into several routes".to_owned());
     }
@@ -104,11 +104,15 @@ struct CommonSyntax;
 /// A part of an expression, and what to write instead.
 type Unsupported = (ast::Span, &'static str);
 
-fn require(is_fine: bool, span: &ast::Span, why: &'static str) -> Result<(), Unsupported> {
-    if is_fine { Ok(()) } else { Err((*span, why)) }
+fn require(is_supported: bool, span: &ast::Span, why: &'static str) -> Result<(), Unsupported> {
+    if is_supported {
+        Ok(())
+    } else {
+        Err((*span, why))
+    }
 }
 
-fn character(literal: &ast::Literal) -> Result<(), Unsupported> {
+fn check_character(literal: &ast::Literal) -> Result<(), Unsupported> {
     let is_common = matches!(
         literal.kind,
         LiteralKind::Verbatim
@@ -120,7 +124,7 @@ fn character(literal: &ast::Literal) -> Result<(), Unsupported> {
     require(is_common, &literal.span, why)
 }
 
-fn flags(flags: &ast::Flags) -> Result<(), Unsupported> {
+fn check_flags(flags: &ast::Flags) -> Result<(), Unsupported> {
     let is_case = |item: &ast::FlagsItem| {
         use ast::FlagsItemKind::{Flag, Negation};
         matches!(item.kind, Flag(ast::Flag::CaseInsensitive) | Negation)
@@ -129,7 +133,7 @@ fn flags(flags: &ast::Flags) -> Result<(), Unsupported> {
     require(flags.items.iter().all(is_case), &flags.span, why)
 }
 
-const CLASS: &str = "is not supported; write one plain class, such as `[a-z0-9]`";
+const UNSUPPORTED_CLASS_HELP: &str = "is not supported; write one plain class, such as `[a-z0-9]`";
 
 impl ast::Visitor for CommonSyntax {
     type Output = ();
@@ -141,11 +145,11 @@ impl ast::Visitor for CommonSyntax {
 
     fn visit_pre(&mut self, ast: &Ast) -> Result<(), Unsupported> {
         match ast {
-            Ast::Literal(literal) => character(literal),
-            Ast::Flags(set) => flags(&set.flags),
+            Ast::Literal(literal) => check_character(literal),
+            Ast::Flags(set) => check_flags(&set.flags),
             Ast::Group(group) => match &group.kind {
                 ast::GroupKind::CaptureIndex(_) => Ok(()),
-                ast::GroupKind::NonCapturing(set) => flags(set),
+                ast::GroupKind::NonCapturing(set) => check_flags(set),
                 ast::GroupKind::CaptureName { name, .. } => Err((
                     name.span,
                     "would set a variable of Nginx; leave the group's name out",
@@ -189,14 +193,16 @@ impl ast::Visitor for CommonSyntax {
             | Ast::Concat(_)
             | Ast::Dot(_)
             | Ast::Empty(_) => Ok(()),
-            Ast::ClassUnicode(class) => Err((class.span, CLASS)),
+            Ast::ClassUnicode(class) => Err((class.span, UNSUPPORTED_CLASS_HELP)),
         }
     }
 
     fn visit_class_set_item_pre(&mut self, item: &ClassSetItem) -> Result<(), Unsupported> {
         match item {
-            ClassSetItem::Literal(literal) => character(literal),
-            ClassSetItem::Range(range) => character(&range.start).and(character(&range.end)),
+            ClassSetItem::Literal(literal) => check_character(literal),
+            ClassSetItem::Range(range) => {
+                check_character(&range.start).and(check_character(&range.end))
+            }
             ClassSetItem::Union(union) => {
                 // In `[--9]` and `[]-a]`, only PCRE sees a range.
                 let inner = union.items.iter().skip(1).rev().skip(1);
@@ -211,13 +217,13 @@ impl ast::Visitor for CommonSyntax {
             }
             ClassSetItem::Empty(_) | ClassSetItem::Perl(_) => Ok(()),
             ClassSetItem::Ascii(_) | ClassSetItem::Bracketed(_) | ClassSetItem::Unicode(_) => {
-                Err((*item.span(), CLASS))
+                Err((*item.span(), UNSUPPORTED_CLASS_HELP))
             }
         }
     }
 
     fn visit_class_set_binary_op_pre(&mut self, op: &ClassSetBinaryOp) -> Result<(), Unsupported> {
-        Err((op.span, CLASS))
+        Err((op.span, UNSUPPORTED_CLASS_HELP))
     }
 }
 
@@ -237,7 +243,7 @@ mod tests {
             ("^/?a", "/a", "/"),
         ] {
             let pattern = PathPattern::new(text.parse().unwrap());
-            assert_eq!(pattern.beginnings.join(" "), expected, "{text}");
+            assert_eq!(pattern.prefixes.join(" "), expected, "{text}");
             assert_eq!(pattern.directories().next(), Some(directory), "{text}");
         }
     }

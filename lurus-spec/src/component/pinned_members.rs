@@ -4,13 +4,13 @@ use super::{Cluster, Declaration};
 use crate::literal::Name;
 
 pub(super) fn apply(declaration: &mut Declaration, component: &Name, cluster: &Cluster) {
-    let Some(held) = cluster.pinned.get(component) else {
+    let Some(pinned_hosts) = cluster.pinned_members.get(component) else {
         return;
     };
     let mut taken = Vec::new();
     for group in &mut declaration.groups {
         for member in &mut group.members {
-            if let Some(&host) = held.get(&member.name) {
+            if let Some(&host) = pinned_hosts.get(&member.name) {
                 member.host = host;
                 let ports = member.ports.iter();
                 taken.extend(

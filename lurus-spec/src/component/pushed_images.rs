@@ -4,24 +4,24 @@ use crate::file_tree::digest;
 use crate::model::Inventory;
 use crate::plan::{Build, Workload};
 
-const PREFIX: &str = "built-";
-const DIGITS: usize = 8;
+const PIN_PREFIX: &str = "built-";
+const HASH_DIGITS: usize = 8;
 
 /// The first digits of a hash that differs when a Dockerfile builds something else. Comments build nothing.
-pub(crate) fn content(dockerfile: &str) -> String {
+pub(crate) fn content_hash(dockerfile: &str) -> String {
     let instructions = dockerfile.lines().filter(|line| !line.starts_with('#'));
-    digest(String::from_iter(instructions).as_bytes())[..DIGITS].to_owned()
+    digest(String::from_iter(instructions).as_bytes())[..HASH_DIGITS].to_owned()
 }
 
 /// The name in `spec/images.toml` of the image that was pushed for this Dockerfile.
 pub fn pushed_pin(build: &Build) -> String {
-    format!("{PREFIX}{}", content(&build.dockerfile))
+    format!("{PIN_PREFIX}{}", content_hash(&build.dockerfile))
 }
 
 /// Whether [`pushed_pin`] gives names like this one.
 pub fn is_pushed_pin(name: &str) -> bool {
-    let digits = name.strip_prefix(PREFIX).unwrap_or_default();
-    digits.len() == DIGITS && digits.bytes().all(|digit| digit.is_ascii_hexdigit())
+    let digits = name.strip_prefix(PIN_PREFIX).unwrap_or_default();
+    digits.len() == HASH_DIGITS && digits.bytes().all(|digit| digit.is_ascii_hexdigit())
 }
 
 pub(crate) fn has_pushed_images(inventory: &Inventory) -> bool {

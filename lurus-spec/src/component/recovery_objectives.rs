@@ -7,7 +7,7 @@ use crate::literal::{Duration, Size};
 use crate::model::{HostRef, Setting};
 
 /// How much a restore is assumed to copy.
-const IN_A_MINUTE: Size = Size::mib(60 * 50);
+const RESTORE_SIZE_PER_MINUTE: Size = Size::mib(60 * 50);
 
 /// The RPO and RTO that a backup component achieves for another component.
 #[derive(Clone, Debug)]
@@ -18,9 +18,9 @@ pub struct Promise {
     /// For continuous WAL archiving, this is the longest time until a segment is archived. For
     /// scheduled backups, it is the [longest pause](crate::plan::Schedule::longest_pause) between
     /// two runs plus the time limit of a run.
-    pub losing: Setting<Duration>,
+    pub rpo: Setting<Duration>,
     /// The name of that option, for the help of findings: `archives`.
-    pub decided_by: &'static str,
+    pub rpo_option: &'static str,
     /// The RTO: how long a restore takes once it has been started: see [`Promise::time_for`].
     pub rto: Duration,
     /// The cluster's hosts that store the backups; empty if they are stored outside.
@@ -32,7 +32,7 @@ pub struct Promise {
 impl Promise {
     /// The metrics in which a backup component reports the last restore test of each store, in
     /// seconds: the measured data loss and the restore time.
-    pub(crate) const MEASURED: [&str; 2] = [
+    pub(crate) const RESTORE_TEST_METRICS: [&str; 2] = [
         "backup_restore_lost_seconds",
         "backup_restore_duration_seconds",
     ];
@@ -48,11 +48,11 @@ impl Promise {
     /// assert_eq!(Promise::time_for(size!("100GiB")), duration!("36m"));
     /// ```
     pub fn time_for(data: Size) -> Duration {
-        Duration::minutes(1 + data.bytes().div_ceil(IN_A_MINUTE.bytes()))
+        Duration::minutes(1 + data.bytes().div_ceil(RESTORE_SIZE_PER_MINUTE.bytes()))
     }
 
     /// The most data that can be restored in this time.
-    pub(crate) fn data_for(time: Duration) -> Size {
-        IN_A_MINUTE.saturating_mul((time.as_secs() / 60).saturating_sub(1))
+    pub(crate) fn restorable_size(time: Duration) -> Size {
+        RESTORE_SIZE_PER_MINUTE.saturating_mul((time.as_secs() / 60).saturating_sub(1))
     }
 }

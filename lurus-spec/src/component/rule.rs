@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::component::{Cluster, View};
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::Acceptance;
 use crate::plan::Plan;
 use crate::report::{Code, Diagnostic, Origin, Report, nearest};
@@ -33,7 +33,7 @@ pub enum Check {
     /// The accepted warnings of each cluster in a description. Runs only when no cluster has an error.
     Accepted(fn(&[&[Acceptance]], &mut Report)),
     /// A cluster, and those before it in the description.
-    Beside(fn(&Cluster, &[Cluster], &mut Report)),
+    CrossCluster(fn(&Cluster, &[Cluster], &mut Report)),
     /// A cluster of a repository, and its plans for production. Every command runs these, but `compile` does not: a cluster in the
     /// test of a component is never deployed.
     Deployed(fn(&View<'_>, &[&Plan], &mut Report)),
@@ -52,7 +52,7 @@ impl Rule {
 }
 
 /// Underlines each of these places in a finding, with its text.
-pub(crate) fn at_each<'o>(
+pub(crate) fn label_origins<'o>(
     finding: Diagnostic,
     places: impl IntoIterator<Item = (&'o Origin, String)>,
 ) -> Diagnostic {
@@ -63,19 +63,19 @@ pub(crate) fn at_each<'o>(
 }
 
 /// A few names as a part of a sentence, each in backticks, as all names are in findings.
-pub(crate) fn ticked(names: impl IntoIterator<Item = impl fmt::Display>) -> String {
-    listed(names.into_iter().map(|name| format!("`{name}`")))
+pub(crate) fn backticked(names: impl IntoIterator<Item = impl fmt::Display>) -> String {
+    format_list(names.into_iter().map(|name| format!("`{name}`")))
 }
 
 /// Help for an unknown word: the known one that was probably meant, or else this text.
 pub(crate) fn did_you_mean<'n>(
     word: &str,
     known: impl IntoIterator<Item = &'n str>,
-    otherwise: impl Into<String>,
+    fallback: impl Into<String>,
 ) -> String {
     match nearest(word, known) {
         Some(meant) => format!("did you mean `{meant}`?"),
-        None => otherwise.into(),
+        None => fallback.into(),
     }
 }
 

@@ -96,7 +96,7 @@ pub enum Part {
         without: String,
     },
     /// The CA file that verifies the endpoint; empty if there is none.
-    Authority(EndpointRef),
+    CaFile(EndpointRef),
     /// `scheme://user:password@address:port` for each of the [`Part::Addresses`], joined by commas. User and password
     /// are left out if the endpoint has no login.
     Urls {
@@ -110,7 +110,7 @@ pub enum Part {
     /// A fact about the instance that reads the value.
     Own(Own),
     /// A name behind the endpoint that clients ask for, such as a database.
-    Inside {
+    ResourceName {
         /// The endpoint.
         endpoint: EndpointRef,
         /// The name.
@@ -202,7 +202,7 @@ impl Value {
     /// `.env("REDIS_CA_FILE", cache.url().ca_file())`. It is empty while the reader connects in plaintext.
     #[must_use]
     pub fn ca_file(&self) -> Self {
-        Self::new(self.endpoints().next().cloned().map(Part::Authority))
+        Self::new(self.endpoints().next().cloned().map(Part::CaFile))
     }
 
     /// The connection string without the path of the CA file, for drivers such as postgres.js 3 that send `sslrootcert` to the
@@ -247,13 +247,13 @@ impl Value {
             ..Self::new(only.map(|&endpoint| part(endpoint.clone())))
         };
         value
-            .refusing(self.refused.clone())
-            .refusing(only.is_none().then_some(refused))
+            .with_refusals(self.refused.clone())
+            .with_refusals(only.is_none().then_some(refused))
     }
 
     /// Adds texts that the author wrote and that a type rejected.
     #[must_use]
-    pub(crate) fn refusing(mut self, refused: impl IntoIterator<Item = Refused>) -> Self {
+    pub(crate) fn with_refusals(mut self, refused: impl IntoIterator<Item = Refused>) -> Self {
         self.refused.extend(refused);
         self
     }
@@ -281,8 +281,8 @@ impl Value {
             | Part::Secret(_)
             | Part::Transport { .. }
             | Part::WithTls { .. }
-            | Part::Authority(_)
-            | Part::Inside { .. } => Vec::new(),
+            | Part::CaFile(_)
+            | Part::ResourceName { .. } => Vec::new(),
         })
     }
 
@@ -305,14 +305,14 @@ impl Value {
             | Part::PasswordOf { endpoint, .. }
             | Part::Transport { endpoint, .. }
             | Part::WithTls { endpoint, .. }
-            | Part::Authority(endpoint)
+            | Part::CaFile(endpoint)
             | Part::Urls { endpoint, .. }
-            | Part::Inside { endpoint, .. } => Some(endpoint),
+            | Part::ResourceName { endpoint, .. } => Some(endpoint),
         })
     }
 
     /// The endpoints whose addresses are in the value, so that its reader can connect to them.
-    pub(crate) fn leads_to(&self) -> impl Iterator<Item = &EndpointRef> {
+    pub(crate) fn addressed_endpoints(&self) -> impl Iterator<Item = &EndpointRef> {
         self.parts.iter().filter_map(|part| match part {
             Part::Addresses(endpoint) | Part::Host(endpoint) | Part::Urls { endpoint, .. } => {
                 Some(endpoint)
@@ -326,17 +326,17 @@ impl Value {
             | Part::PasswordOf { .. }
             | Part::Transport { .. }
             | Part::WithTls { .. }
-            | Part::Authority(_)
+            | Part::CaFile(_)
             | Part::Secret(_)
             | Part::Own(_)
-            | Part::Inside { .. } => None,
+            | Part::ResourceName { .. } => None,
         })
     }
 
     /// Every name that the value asks for, with the endpoint that must have it and the place in the description.
-    pub fn inside(&self) -> impl Iterator<Item = (&EndpointRef, &str, &Origin)> {
+    pub fn resource_names(&self) -> impl Iterator<Item = (&EndpointRef, &str, &Origin)> {
         self.parts.iter().filter_map(|part| {
-            let Part::Inside {
+            let Part::ResourceName {
                 endpoint,
                 name,
                 origin,
@@ -351,7 +351,7 @@ impl Value {
     /// Every user that the value names: the endpoint that must have it, its name, what the value asks for there, and the
     /// place in the description.
     pub fn users(&self) -> impl Iterator<Item = (&EndpointRef, &str, &str, &Origin)> {
-        let mut inside = self.inside().map(|(_, name, _)| name);
+        let mut inside = self.resource_names().map(|(_, name, _)| name);
         let inside = inside.next().unwrap_or_default();
         self.parts.iter().filter_map(move |part| {
             let Part::UserNamed {
@@ -379,8 +379,8 @@ impl Value {
         lowering: &Lowering<'_>,
         names: &mut BTreeMap<String, String>,
     ) -> Text {
-        let named = |endpoint: &EndpointRef| lowering.named(consumer, endpoint);
-        let servers = self.leads_to().filter_map(named).flatten();
+        let named = |endpoint: &EndpointRef| lowering.named_servers(consumer, endpoint);
+        let servers = self.addressed_endpoints().filter_map(named).flatten();
         names.extend(servers.map(|server| (server.name, server.address)));
         self.resolve_at(consumer, lowering, &named)
     }
@@ -417,7 +417,7 @@ impl Value {
         let pieces = |part: &Part| -> Vec<Piece> {
             match part {
                 Part::Text(text) => vec![Piece::Literal(text.clone())],
-                Part::Inside { name, .. } | Part::UserNamed { user: name, .. } => named(name),
+                Part::ResourceName { name, .. } | Part::UserNamed { user: name, .. } => named(name),
                 Part::Addresses(endpoint) => {
                     Text::from(addresses(endpoint).join(",")).pieces().to_vec()
                 }
@@ -426,7 +426,7 @@ impl Value {
                 Part::IfTls { .. }
                 | Part::Transport { .. }
                 | Part::WithTls { .. }
-                | Part::Authority(_) => {
+                | Part::CaFile(_) => {
                     let text =
                         self.text_of(part, &|endpoint| lowering.transport(consumer, endpoint));
                     Vec::from_iter(text.map(Piece::Literal))
@@ -458,7 +458,7 @@ impl Value {
             }
         };
         let text: Text = self.parts.iter().flat_map(pieces).collect();
-        text.in_urls(|secret| lowering.is_provided(secret))
+        text.encode_url_secrets(|secret| lowering.is_external_secret(secret))
     }
 
     /// The text of one of its parts, if it is the same on all targets.
@@ -494,7 +494,7 @@ impl Value {
                 }
                 Transport::Verified { .. } => (*verified).to_owned(),
             },
-            Part::Authority(endpoint) => match transport(endpoint) {
+            Part::CaFile(endpoint) => match transport(endpoint) {
                 Transport::Verified {
                     authorities: Some(file),
                 } => file.to_string(),
@@ -512,7 +512,7 @@ impl Value {
             | Part::Urls { .. }
             | Part::Secret(_)
             | Part::Own(_)
-            | Part::Inside { .. } => return None,
+            | Part::ResourceName { .. } => return None,
         })
     }
 }
@@ -521,7 +521,7 @@ impl Part {
     /// The scheme of [`Part::Urls`].
     pub(crate) fn scheme(plain: &str, transport: &Transport) -> String {
         match plain {
-            _ if !transport.is_of_cluster() => plain.to_owned(),
+            _ if !transport.uses_cluster_ca() => plain.to_owned(),
             "nats" => "tls".to_owned(),
             _ => format!("{plain}s"),
         }
@@ -529,15 +529,15 @@ impl Part {
 }
 
 /// The endpoints whose addresses appear only in optional values.
-pub(crate) fn optional<'v>(values: &[&'v Value]) -> BTreeSet<&'v EndpointRef> {
-    let led = |optional: bool| {
+pub(crate) fn optional_endpoints<'v>(values: &[&'v Value]) -> BTreeSet<&'v EndpointRef> {
+    let endpoints_where = |optional: bool| {
         let values = values
             .iter()
             .filter(move |value| value.optional == optional);
-        values.flat_map(|value| value.leads_to())
+        values.flat_map(|value| value.addressed_endpoints())
     };
-    let needed: BTreeSet<&EndpointRef> = led(false).collect();
-    led(true)
+    let needed: BTreeSet<&EndpointRef> = endpoints_where(false).collect();
+    endpoints_where(true)
         .filter(|endpoint| !needed.contains(endpoint))
         .collect()
 }
@@ -564,7 +564,7 @@ impl fmt::Display for Value {
 impl fmt::Display for Part {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Text(text) | Self::Inside { name: text, .. } => f.write_str(text),
+            Self::Text(text) | Self::ResourceName { name: text, .. } => f.write_str(text),
             Self::Addresses(endpoint) => write!(f, "{{addresses of {endpoint}}}"),
             Self::Host(endpoint) => write!(f, "{{host of {endpoint}}}"),
             Self::Port(endpoint) => write!(f, "{{port of {endpoint}}}"),
@@ -582,7 +582,7 @@ impl fmt::Display for Part {
             Self::Urls { endpoint, .. } => write!(f, "{{URLs of {endpoint}}}"),
             // It depends on the endpoint, not on the author, so it is not shown.
             Self::Transport { .. } | Self::WithTls { .. } => Ok(()),
-            Self::Authority(endpoint) => write!(f, "{{authority of {endpoint}}}"),
+            Self::CaFile(endpoint) => write!(f, "{{authority of {endpoint}}}"),
             Self::Secret(secret) => write!(f, "{{secret {secret}}}"),
             Self::Own(own) => write!(f, "{{own {own}}}"),
         }

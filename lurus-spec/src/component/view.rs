@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use crate::component::{
     Cluster, Component, Declaration, Declarations, Endpoint, EndpointRef, Group, GroupMember, Site,
-    TargetView, optional,
+    TargetView, optional_endpoints,
 };
 use crate::literal::Name;
 use crate::model::{Loss, Meta, NetworkRef, Setting};
@@ -53,7 +53,7 @@ impl<'a> View<'a> {
     }
 
     /// The cluster without the components that are left out on a target.
-    pub(crate) fn on(cluster: &'a Cluster, platform: &'a dyn Platform) -> Self {
+    pub(crate) fn for_target(cluster: &'a Cluster, platform: &'a dyn Platform) -> Self {
         Self::of(cluster, Some(platform))
     }
 
@@ -76,11 +76,13 @@ impl<'a> View<'a> {
             network: named.or(cluster.inventory.only_network()),
             development: cluster.development,
             monitored: !cluster.monitors.is_empty()
-                || components.iter().any(|component| component.collects()),
+                || components
+                    .iter()
+                    .any(|component| component.collects_metrics()),
             exports_host_metrics: components
                 .iter()
                 .any(|component| component.exports_task_metrics()),
-            described: cluster,
+            description: cluster,
             platform: platform.map(|platform| TargetView { cluster, platform }),
         };
         let numbered = components.iter().enumerate().rev();
@@ -172,7 +174,7 @@ impl<'a> View<'a> {
 
     /// True when the description treats a network as private.
     pub(crate) fn trusts(&self, network: NetworkRef) -> bool {
-        let mut trusted = self.cluster.trusted.iter();
+        let mut trusted = self.cluster.trusted_networks.iter();
         trusted.any(|set| set.value == network)
     }
 
@@ -193,22 +195,22 @@ pub(crate) fn name_of(component: &dyn Component) -> &Name {
 /// A component's declaration, including the endpoints that only its optional values lead to.
 pub(crate) fn declaration_of(component: &dyn Component, site: &Site<'_>) -> Declaration {
     let mut declaration = component.declare(site);
-    super::pinned_members::apply(&mut declaration, name_of(component), site.described);
-    declaration.speaks = site.described.tls_support(component);
-    let optional = optional(&component.values());
+    super::pinned_members::apply(&mut declaration, name_of(component), site.description);
+    declaration.speaks = site.description.tls_support(component);
+    let optional = optional_endpoints(&component.values());
     declaration.optional.extend(optional.into_iter().cloned());
-    let opened = opened(component.meta(), &declaration);
+    let opened = open_to_ingress(component.meta(), &declaration);
     declaration.ingress.extend(opened);
     declaration
 }
 
 /// Connections from the networks that the author opened a component to, on the ports that its clients use: those that it offers in
 /// place of others, or else its first endpoint and all others that speak the same.
-fn opened(meta: &Meta, declaration: &Declaration) -> Vec<Ingress> {
+fn open_to_ingress(meta: &Meta, declaration: &Declaration) -> Vec<Ingress> {
     let offered = declaration.endpoints.first().map(|first| first.protocol);
     let endpoints = declaration.endpoints.iter();
     // An agent is for the clients on its host.
-    let is_agent = |own: &Endpoint| own.behind.iter().any(|it| it.component == meta.name.value);
+    let is_agent = |own: &Endpoint| own.backend.iter().any(|it| it.component == meta.name.value);
     let own =
         endpoints.filter(|endpoint| Some(endpoint.protocol) == offered && !is_agent(endpoint));
     let fronts = declaration.fronts.iter();
@@ -219,9 +221,9 @@ fn opened(meta: &Meta, declaration: &Declaration) -> Vec<Ingress> {
         .chain(plain)
         .chain(fronts.map(|front| (&front.group, &front.port)))
         .collect();
-    let of_edge = &declaration.edge_options.access.open_to;
+    let edge_networks = &declaration.edge_options.access.open_to;
     let networks = meta.open_to.iter();
-    let networks = networks.filter(|set| !of_edge.contains(&set.value));
+    let networks = networks.filter(|set| !edge_networks.contains(&set.value));
     let each = networks.flat_map(|set| {
         ports.iter().map(|(group, port)| Ingress {
             group: (*group).clone(),

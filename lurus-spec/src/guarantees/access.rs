@@ -7,8 +7,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::Addresses;
-use super::addresses::Point;
+use super::AddressRange;
+use super::addresses::AddressBits;
 
 const PREFIX: &str = "clients from ";
 
@@ -18,28 +18,35 @@ pub(crate) const NOBODY: &str = "clients from nobody";
 /// Clients that are admitted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Clients {
-    pub(crate) from: Addresses,
-    pub(crate) but: Vec<Addresses>,
+    pub(crate) sources: AddressRange,
+    pub(crate) excluded: Vec<AddressRange>,
     /// What each of them has to pass as well, such as `the password of team`.
-    pub(crate) with: BTreeSet<String>,
+    pub(crate) conditions: BTreeSet<String>,
 }
 
 impl Clients {
-    fn has(&self, address: Point) -> bool {
-        self.from.has(address) && !self.but.iter().any(|network| network.has(address))
+    fn contains(&self, address: AddressBits) -> bool {
+        self.sources.contains_address(address)
+            && !self
+                .excluded
+                .iter()
+                .any(|network| network.contains_address(address))
     }
 
     /// Whether each of these clients is among the others.
-    pub(crate) fn are_among<'o>(&self, others: impl IntoIterator<Item = &'o Self>) -> bool {
+    pub(crate) fn is_subset_of<'o>(&self, others: impl IntoIterator<Item = &'o Self>) -> bool {
         let mut others = Vec::from_iter(others);
-        others.retain(|other| other.from.overlaps(self.from) && other.with.is_subset(&self.with));
+        others.retain(|other| {
+            other.sources.overlaps(self.sources) && other.conditions.is_subset(&self.conditions)
+        });
         // Nothing changes between two borders.
         let networks = others.iter().copied().chain([self]);
-        let networks = networks.flat_map(|one| one.but.iter().chain([&one.from]));
-        let mut borders = networks.flat_map(|network| network.borders());
+        let networks = networks.flat_map(|one| one.excluded.iter().chain([&one.sources]));
+        let mut boundaries = networks.flat_map(|network| network.boundaries());
         others.contains(&self)
-            || borders
-                .all(|address| !self.has(address) || others.iter().any(|one| one.has(address)))
+            || boundaries.all(|address| {
+                !self.contains(address) || others.iter().any(|one| one.contains(address))
+            })
     }
 }
 
@@ -48,8 +55,8 @@ impl Clients {
 pub(crate) struct Admission {
     pub(crate) clients: Clients,
     /// Paths, each of which may end in `*`.
-    pub(crate) to: Vec<String>,
-    pub(crate) except: Vec<String>,
+    pub(crate) paths: Vec<String>,
+    pub(crate) excluded_paths: Vec<String>,
 }
 
 impl Admission {
@@ -66,49 +73,61 @@ impl Admission {
             rest = before;
             items.split(between).map(str::to_owned).collect()
         };
-        let with = last(" with ", " and ").into_iter().collect();
-        let (except, mut to, but) = (
+        let conditions = last(" with ", " and ").into_iter().collect();
+        let (excluded_paths, mut paths, excluded) = (
             last(" except ", ", "),
             last(" to ", ", "),
             last(" but ", ", "),
         );
-        if to.is_empty() {
-            to.push("/*".to_owned());
+        if paths.is_empty() {
+            paths.push("/*".to_owned());
         }
-        let but = but.iter().map(|network| Addresses::parse(network));
+        let excluded = excluded.iter().map(|network| AddressRange::parse(network));
         let clients = Clients {
-            from: Addresses::parse(rest)?,
-            but: but.collect::<Option<_>>()?,
-            with,
+            sources: AddressRange::parse(rest)?,
+            excluded: excluded.collect::<Option<_>>()?,
+            conditions,
         };
         Some(Self {
             clients,
-            to,
-            except,
+            paths,
+            excluded_paths,
         })
     }
 
-    fn has(&self, path: &str) -> bool {
+    fn covers_path(&self, path: &str) -> bool {
         let matches = |pattern: &String| match pattern.strip_suffix('*') {
             Some(beginning) => path.starts_with(beginning),
             None => path == pattern,
         };
-        self.to.iter().any(matches) && !self.except.iter().any(matches)
+        self.paths.iter().any(matches) && !self.excluded_paths.iter().any(matches)
     }
 }
 
 impl fmt::Display for Admission {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Clients { from, but, with } = &self.clients;
-        write!(f, "{PREFIX}{from}")?;
-        let but = Vec::from_iter(but.iter().map(ToString::to_string));
-        let to = if self.to == ["/*"] { &[][..] } else { &self.to };
-        for (word, items) in [("but", &but[..]), ("to", to), ("except", &self.except)] {
+        let Clients {
+            sources,
+            excluded,
+            conditions,
+        } = &self.clients;
+        write!(f, "{PREFIX}{sources}")?;
+        let excluded = Vec::from_iter(excluded.iter().map(ToString::to_string));
+        let to = if self.paths == ["/*"] {
+            &[][..]
+        } else {
+            &self.paths
+        };
+        for (word, items) in [
+            ("but", &excluded[..]),
+            ("to", to),
+            ("except", &self.excluded_paths),
+        ] {
             if !items.is_empty() {
                 write!(f, " {word} {}", items.join(", "))?;
             }
         }
-        for (at, condition) in with.iter().enumerate() {
+        for (at, condition) in conditions.iter().enumerate() {
             let word = if at == 0 { "with" } else { "and" };
             write!(f, " {word} {}", condition.replace(" and ", " & "))?;
         }
@@ -121,12 +140,12 @@ impl fmt::Display for Admission {
 pub(super) struct Site {
     pub(super) admissions: Vec<Admission>,
     /// The beginnings of the paths that it refuses to everybody, ignoring case.
-    pub(super) denied: Vec<String>,
+    pub(super) denied_prefixes: Vec<String>,
 }
 
 impl Site {
     fn denies(&self, path: &str) -> bool {
-        self.denied
+        self.denied_prefixes
             .iter()
             .any(|beginning| has_prefix(path, beginning))
     }
@@ -135,18 +154,26 @@ impl Site {
     pub(super) fn widens(&self, admission: &Admission, under: &str, earlier: &Self) -> bool {
         let all = earlier.admissions.iter().chain([admission]);
         let patterns = all
-            .flat_map(|one| one.to.iter().chain(&one.except))
+            .flat_map(|one| one.paths.iter().chain(&one.excluded_paths))
             .cloned();
         let denied = earlier
-            .denied
+            .denied_prefixes
             .iter()
             .map(|beginning| format!("{beginning}*"));
         // No path of a description has a `*`, so each pattern is a path that stands for all which no longer pattern matches.
         let mut paths = BTreeSet::from_iter(patterns.chain(denied));
-        paths.retain(|path| has_prefix(path, under) && admission.has(path) && !self.denies(path));
+        paths.retain(|path| {
+            has_prefix(path, under) && admission.covers_path(path) && !self.denies(path)
+        });
         paths.iter().any(|path| {
-            let there = earlier.admissions.iter().filter(|one| one.has(path));
-            earlier.denies(path) || !admission.clients.are_among(there.map(|one| &one.clients))
+            let earlier_admissions = earlier
+                .admissions
+                .iter()
+                .filter(|one| one.covers_path(path));
+            earlier.denies(path)
+                || !admission
+                    .clients
+                    .is_subset_of(earlier_admissions.map(|one| &one.clients))
         })
     }
 }

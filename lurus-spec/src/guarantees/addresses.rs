@@ -4,16 +4,16 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// Whether an address is IPv6, and its bits from the left. So all addresses are on one line without gaps.
-pub(crate) type Point = (bool, u128);
+pub(crate) type AddressBits = (bool, u128);
 
 /// One network, or all addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Addresses {
-    first: Point,
-    last: Point,
+pub(crate) struct AddressRange {
+    first: AddressBits,
+    last: AddressBits,
 }
 
-impl Addresses {
+impl AddressRange {
     pub(crate) const ANYONE: Self = Self {
         first: (false, 0),
         last: (true, u128::MAX),
@@ -44,26 +44,26 @@ impl Addresses {
         (self.first.1, self.last.1) == (0, u128::MAX)
     }
 
-    pub(super) fn has(self, point: Point) -> bool {
+    pub(super) fn contains_address(self, point: AddressBits) -> bool {
         (self.first..=self.last).contains(&point)
     }
 
     pub(crate) fn contains(self, other: Self) -> bool {
-        self.has(other.first) && self.has(other.last)
+        self.contains_address(other.first) && self.contains_address(other.last)
     }
 
     pub(crate) fn overlaps(self, other: Self) -> bool {
-        self.has(other.first) || other.has(self.first)
+        self.contains_address(other.first) || other.contains_address(self.first)
     }
 
     /// Its first address, and the first one after it.
-    pub(super) fn borders(self) -> [Point; 2] {
+    pub(super) fn boundaries(self) -> [AddressBits; 2] {
         let after = self.last.1.checked_add(1).map(|bits| (self.last.0, bits));
         [self.first, after.unwrap_or((true, 0))]
     }
 }
 
-impl fmt::Display for Addresses {
+impl fmt::Display for AddressRange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (bits, length) = (self.first.1, (self.first.1 ^ self.last.1).leading_zeros());
         let [a, b, c, d, ..] = bits.to_be_bytes();

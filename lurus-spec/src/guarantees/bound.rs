@@ -1,6 +1,6 @@
 //! The value at the end of a fact, and its order.
 
-use super::Addresses;
+use super::AddressRange;
 use super::access::{Admission, Site};
 use crate::literal::{Duration, Size};
 
@@ -9,7 +9,7 @@ pub(super) enum Bound<'t> {
     AtLeast(u64),
     AtMost(u64),
     Clients(&'t str),
-    From(Addresses),
+    From(AddressRange),
     Under(&'t str),
     /// A value without an order; empty if the fact has none.
     Exactly(&'t str),
@@ -33,7 +33,7 @@ impl<'t> Bound<'t> {
         let bound = match relation {
             ">=" => Self::AtLeast(quantity(value)?),
             "<=" => Self::AtMost(quantity(value)?),
-            "from" => Self::From(Addresses::parse(value)?),
+            "from" => Self::From(AddressRange::parse(value)?),
             "under" if value.starts_with('/') => Self::Under(value),
             _ => return None,
         };
@@ -48,7 +48,7 @@ impl<'t> Bound<'t> {
             (Self::Clients(own), Self::Clients(other)) if own != other => {
                 let earlier = Site {
                     admissions: Vec::from_iter(Admission::parse(own)),
-                    denied: Vec::new(),
+                    denied_prefixes: Vec::new(),
                 };
                 Admission::parse(other)
                     .is_some_and(|other| !Site::default().widens(&other, "", &earlier))

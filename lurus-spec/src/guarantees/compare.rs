@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use super::access::Site;
-use super::fact::{Key, REMARK};
+use super::fact::{Key, REMARK_SEPARATOR};
 use super::{
-    Admission, DENIED, Fact, Guarantees, HOST, Kind, MAINTENANCE, NOBODY, OUTAGE, PASSWORD, Verb,
-    grants, warning,
+    Admission, DENIED_PREFIX, Fact, Guarantees, HOST_PREFIX, Kind, MAINTENANCE_FACT, NOBODY,
+    OUTAGE_PREFIX, PASSWORD_FACT, Verb, grants, warning,
 };
-use crate::migrations::guarantees::{Unversioned, with_renamed_alert};
+use crate::migrations::guarantees::{UnversionedFile, with_renamed_alert};
 
 /// A fact that appeared, disappeared or changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,21 +34,24 @@ impl Change {
     pub fn starts_maintenance(&self) -> bool {
         self.new
             .as_ref()
-            .is_some_and(|new| new.ends_with(MAINTENANCE))
+            .is_some_and(|new| new.ends_with(MAINTENANCE_FACT))
     }
 
     /// `example.com is down while node-1 is`, if it is a new outage of a site that a claim accepts.
     pub fn new_outage(&self) -> Option<String> {
         let (_, site) = self.subject.split_once('/')?;
         let (_verb, text) = self.new.as_ref()?.split_once(' ')?;
-        Some(format!("{site} is down {}", text.strip_prefix(OUTAGE)?))
+        Some(format!(
+            "{site} is down {}",
+            text.strip_prefix(OUTAGE_PREFIX)?
+        ))
     }
 
     /// Whether it is about who may request a path of a site.
     pub fn changes_access(&self) -> bool {
         let lines = self.old.iter().chain(&self.new);
         let mut texts = lines.filter_map(|line| Some(line.split_once(' ')?.1));
-        texts.any(|text| Admission::is_topic_of(text) || text.starts_with(DENIED))
+        texts.any(|text| Admission::is_topic_of(text) || text.starts_with(DENIED_PREFIX))
     }
 }
 
@@ -61,10 +64,10 @@ impl fmt::Display for Change {
                 let common = old.split(' ').zip(new.split(' '));
                 let common = common.take_while(|(old, new)| old == new).count();
                 let rest = old.splitn(common + 1, ' ').last().unwrap_or_default();
-                let (value, _) = rest.split_once(REMARK).unwrap_or((rest, ""));
-                match new.split_once(REMARK) {
+                let (value, _) = rest.split_once(REMARK_SEPARATOR).unwrap_or((rest, ""));
+                match new.split_once(REMARK_SEPARATOR) {
                     Some((new, remark)) => {
-                        write!(f, "{subject} {new} (was {value}){REMARK}{remark}")
+                        write!(f, "{subject} {new} (was {value}){REMARK_SEPARATOR}{remark}")
                     }
                     None => write!(f, "{subject} {new} (was {value})"),
                 }
@@ -78,30 +81,30 @@ impl fmt::Display for Change {
 
 /// The facts of one file, indexed.
 #[derive(Default)]
-struct Side<'g> {
+struct FactIndex<'g> {
     by_key: BTreeMap<Key<'g>, Vec<&'g Fact>>,
     subjects: BTreeSet<&'g str>,
-    held: BTreeSet<&'g str>,
-    of_hosts: BTreeSet<&'g str>,
+    held_texts: BTreeSet<&'g str>,
+    host_fact_texts: BTreeSet<&'g str>,
     /// The subjects that say which clients they admit.
     sites: BTreeMap<&'g str, Site>,
     /// The subject and text of each accepted warning, as they would be without the acceptance.
     accepted: BTreeSet<(&'g str, &'g str)>,
 }
 
-impl<'g> Side<'g> {
+impl<'g> FactIndex<'g> {
     fn of(guarantees: &'g Guarantees) -> Self {
         let mut side = Self::default();
         for fact in guarantees.facts() {
             side.by_key.entry(fact.key()).or_default().push(fact);
             side.subjects.insert(fact.subject());
             if fact.verb() == Verb::Holds {
-                side.held.insert(fact.text());
+                side.held_texts.insert(fact.text());
             }
-            if fact.subject().starts_with(HOST) {
-                side.of_hosts.insert(fact.text());
+            if fact.subject().starts_with(HOST_PREFIX) {
+                side.host_fact_texts.insert(fact.text());
             }
-            if let Some(text) = fact.text().strip_suffix(warning::ACCEPTED) {
+            if let Some(text) = fact.text().strip_suffix(warning::ACCEPTED_MARKER) {
                 side.accepted.insert((fact.subject(), text));
             }
             if fact.verb() == Verb::Allows && Admission::is_topic_of(fact.text()) {
@@ -114,8 +117,8 @@ impl<'g> Side<'g> {
             .filter(|fact| fact.verb() == Verb::Ensures)
         {
             if let Some(site) = side.sites.get_mut(fact.subject()) {
-                site.denied
-                    .extend(fact.text().strip_prefix(DENIED).map(str::to_owned));
+                site.denied_prefixes
+                    .extend(fact.text().strip_prefix(DENIED_PREFIX).map(str::to_owned));
             }
         }
         side
@@ -141,25 +144,25 @@ impl<'g> Side<'g> {
         match (fact.verb(), fact.text()) {
             (Verb::Allows, NOBODY) => Some(false),
             (Verb::Allows, text) => Some(site.widens(&Admission::parse(text)?, "", earlier)),
-            (Verb::Ensures, PASSWORD) => Some(widens("")),
-            (Verb::Ensures, text) => text.strip_prefix(DENIED).map(widens),
+            (Verb::Ensures, PASSWORD_FACT) => Some(widens("")),
+            (Verb::Ensures, text) => text.strip_prefix(DENIED_PREFIX).map(widens),
             (Verb::Holds | Verb::Notes, _) => None,
         }
     }
 
     /// Whether this side, the new one, is weaker without an old fact.
-    fn misses(&self, old: &'g Fact) -> bool {
+    fn is_weaker_without(&self, old: &'g Fact) -> bool {
         old.verb() == Verb::Ensures && self.subjects.contains(old.subject()) && !self.implies(old)
     }
 
     /// Whether a new fact exposes more than this side, the old one, did.
     fn is_exceeded_by(&self, new: &'g Fact) -> bool {
-        let is_one_more_host = new.subject().starts_with(HOST)
+        let is_one_more_host = new.subject().starts_with(HOST_PREFIX)
             && !self.subjects.contains(new.subject())
-            && self.of_hosts.contains(new.text());
+            && self.host_fact_texts.contains(new.text());
         match new.verb() {
             Verb::Allows => !is_one_more_host && !self.implies(new),
-            Verb::Holds => self.held.contains(new.text()) && !self.implies(new),
+            Verb::Holds => self.held_texts.contains(new.text()) && !self.implies(new),
             Verb::Ensures | Verb::Notes => false,
         }
     }
@@ -176,25 +179,27 @@ pub(super) fn changes<'g>(before: &'g Guarantees, after: &'g Guarantees) -> Vec<
     for added in after.facts.difference(&before.facts) {
         differing.entry(added.key()).or_default().1.push(added);
     }
-    let unversioned = Unversioned::of(before, after);
+    let unversioned = UnversionedFile::of(before, after);
     let renamed = before.facts.iter();
     let renamed = renamed.filter_map(|old| Some((old, with_renamed_alert(old)?)));
     let renamed: BTreeMap<&Fact, Fact> = renamed.collect();
-    let (earlier, later) = (Side::of(before), Side::of(after));
+    let (earlier, later) = (FactIndex::of(before), FactIndex::of(after));
     let is_missed = |old: &'g Fact| {
-        later.misses(old)
-            && renamed.get(old).is_none_or(|new| later.misses(new))
+        later.is_weaker_without(old)
+            && renamed
+                .get(old)
+                .is_none_or(|new| later.is_weaker_without(new))
             && match unversioned {
                 Some(file) => !file.is_reworded(old),
                 None => later.widens_access(old, &earlier) != Some(false),
             }
     };
     let exposes = |new: &'g Fact| {
-        let lets_in = later
+        let admits = later
             .widens_access(new, &earlier)
             .filter(|_| new.verb() == Verb::Allows);
-        lets_in.unwrap_or_else(|| earlier.is_exceeded_by(new))
-            && !grants::wider(new).is_some_and(|wider| before.facts.contains(&wider))
+        admits.unwrap_or_else(|| earlier.is_exceeded_by(new))
+            && !grants::enclosing_grant(new).is_some_and(|wider| before.facts.contains(&wider))
             && !unversioned.is_some_and(|file| file.may_have_held(new))
     };
     let mut changes = Vec::new();

@@ -6,7 +6,7 @@ use super::bound::Bound;
 use super::warning;
 
 /// Texts have single spaces only, so none contains this.
-pub(super) const REMARK: &str = "  # ";
+pub(super) const REMARK_SEPARATOR: &str = "  # ";
 
 /// One statement about a cluster, such as `pg recovery: ensures RPO <= 1m`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -101,7 +101,7 @@ impl Fact {
     pub(super) fn statement(&self) -> String {
         match self.remark.as_str() {
             "" => format!("{} {}", self.verb, self.text),
-            remark => format!("{} {}{REMARK}{remark}", self.verb, self.text),
+            remark => format!("{} {}{REMARK_SEPARATOR}{remark}", self.verb, self.text),
         }
     }
 
@@ -114,7 +114,7 @@ impl Fact {
     }
 
     pub(super) fn parse(line: &str) -> Option<Self> {
-        let (line, remark) = line.split_once(REMARK).unwrap_or((line, ""));
+        let (line, remark) = line.split_once(REMARK_SEPARATOR).unwrap_or((line, ""));
         let (subject, rest) = line.trim().split_once(' ')?;
         let (kind, rest) = rest.split_once(": ")?;
         let (verb, text) = rest.split_once(' ')?;

@@ -19,7 +19,7 @@ use std::fmt;
 use crate::literal::Cidr;
 
 pub(crate) use access::{Admission, Clients, NOBODY};
-pub(crate) use addresses::Addresses;
+pub(crate) use addresses::AddressRange;
 pub use compare::Change;
 pub use fact::{Fact, Kind, Verb};
 pub(crate) use writer::Writer;
@@ -28,31 +28,31 @@ pub(crate) use writer::Writer;
 pub const NAME: &str = "guarantees.txt";
 
 /// What the subject of a host begins with.
-pub(crate) const HOST: &str = "host:";
+pub(crate) const HOST_PREFIX: &str = "host:";
 
 /// The subject of facts that belong to no component.
-pub(crate) const CLUSTER: &str = "cluster";
+pub(crate) const CLUSTER_SUBJECT: &str = "cluster";
 
 /// What a site has that asks for a password on all paths.
-pub(crate) const PASSWORD: &str = "a password";
+pub(crate) const PASSWORD_FACT: &str = "a password";
 
 /// What a site allows that answers every request with 503.
-pub(crate) const MAINTENANCE: &str = "a maintenance page in place of all routes";
+pub(crate) const MAINTENANCE_FACT: &str = "a maintenance page in place of all routes";
 
 /// What stands before the failure that takes a site down.
-pub(crate) const OUTAGE: &str = "that it is down ";
+pub(crate) const OUTAGE_PREFIX: &str = "that it is down ";
 
 /// What stands before the repository of an image.
-pub(crate) const REPOSITORY: &str = "image repository = ";
+pub(crate) const REPOSITORY_PREFIX: &str = "image repository = ";
 
 /// What stands before a denied path.
-pub(crate) const DENIED: &str = "denied requests under ";
+pub(crate) const DENIED_PREFIX: &str = "denied requests under ";
 
 /// The version of the wording. `migrations` knows the files without it.
-const FORMAT: &str = "# format 2";
+const FORMAT_LINE: &str = "# format 2";
 
 /// A network as it stands after `from`.
-pub(crate) fn source(network: Cidr) -> String {
+pub(crate) fn format_source(network: Cidr) -> String {
     match network.prefix() {
         0 => "anyone".to_owned(),
         _ => network.to_string(),
@@ -72,7 +72,7 @@ pub struct Guarantees {
 /// What is known beside the facts. It makes no difference to equality.
 #[derive(Clone, Debug, Default, Eq)]
 struct Context {
-    /// Whether it has the line [`FORMAT`].
+    /// Whether it has the line [`FORMAT_LINE`].
     has_format: bool,
     /// The titles of the warnings. They have sizes and tags, which every release changes, so the file lacks them.
     titles: BTreeMap<Fact, String>,
@@ -98,7 +98,7 @@ impl Guarantees {
     /// Reads the text of a file. It skips lines that are not facts.
     pub fn parse(text: &str) -> Self {
         let mut all: Self = text.lines().filter_map(Fact::parse).collect();
-        all.context.has_format = text.lines().any(|line| line == FORMAT);
+        all.context.has_format = text.lines().any(|line| line == FORMAT_LINE);
         all
     }
 
@@ -119,7 +119,7 @@ impl Guarantees {
 
     /// Every fact that differs from `before`, by subject. Empty if `before` has no facts, as in a commit without the file.
     pub fn changes_since(&self, before: &Self) -> Vec<Change> {
-        compare::changes(&renamed::follow(before, self), self)
+        compare::changes(&renamed::apply_renames(before, self), self)
     }
 }
 
@@ -136,7 +136,7 @@ impl FromIterator<Fact> for Guarantees {
 impl fmt::Display for Guarantees {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.context.has_format {
-            writeln!(f, "{FORMAT}")?;
+            writeln!(f, "{FORMAT_LINE}")?;
         }
         let mut last = None;
         for fact in &self.facts {

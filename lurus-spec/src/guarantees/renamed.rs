@@ -2,18 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Fact, Guarantees, REPOSITORY};
+use super::{Fact, Guarantees, REPOSITORY_PREFIX};
 
 /// The old facts under the new names. A component is renamed if it alone comes, and another alone goes, with an image of one repository.
-pub(super) fn follow(before: &Guarantees, after: &Guarantees) -> Guarantees {
-    let (gone, added) = (only_in(before, after), only_in(after, before));
-    let names =
-        gone.iter().filter_map(
-            |(repository, old)| match (&old[..], &added.get(repository)?[..]) {
-                ([old], [new]) => Some((*old, *new)),
-                _ => None,
-            },
-        );
+pub(super) fn apply_renames(before: &Guarantees, after: &Guarantees) -> Guarantees {
+    let (removed, added) = (only_in(before, after), only_in(after, before));
+    let names = removed.iter().filter_map(|(repository, old)| {
+        match (&old[..], &added.get(repository)?[..]) {
+            ([old], [new]) => Some((*old, *new)),
+            _ => None,
+        }
+    });
     let names = BTreeMap::from_iter(names);
     let renamed = |text: &str, between: &str| {
         let words = text
@@ -38,7 +37,7 @@ fn only_in<'g>(own: &'g Guarantees, other: &Guarantees) -> BTreeMap<&'g str, Vec
         .facts()
         .filter(|fact| !known.contains(fact.subject()) && !fact.subject().contains('/'))
     {
-        if let Some(repository) = fact.text().strip_prefix(REPOSITORY) {
+        if let Some(repository) = fact.text().strip_prefix(REPOSITORY_PREFIX) {
             all.entry(repository).or_default().push(fact.subject());
         }
     }

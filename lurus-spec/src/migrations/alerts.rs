@@ -1,6 +1,6 @@
 //! The names that alerts had up to 0.7.0. A running Prometheus, `guarantees.txt` and a team's own rules may still have them.
 
-const RENAMED: [(&str, &str); 33] = [
+const RENAMED_ALERTS: [(&str, &str); 33] = [
     ("ArchiveHole", "WalArchiveGap"),
     ("ArchiveStands", "WalArchivingStalled"),
     ("BackupsRefused", "BackupRepositoryUnusable"),
@@ -47,8 +47,8 @@ const SUFFIXES: [(&str, &str); 2] = [
 const PREFIX: (&str, &str) = ("HAProxyNobodyServes", "HAProxyBackendDown");
 
 /// Today's name of an alert; `None` if it was not renamed.
-pub fn renamed(old: &str) -> Option<String> {
-    if let Some((_, new)) = RENAMED.iter().find(|(name, _)| *name == old) {
+pub fn current_alert_name(old: &str) -> Option<String> {
+    if let Some((_, new)) = RENAMED_ALERTS.iter().find(|(name, _)| *name == old) {
         return Some((*new).to_owned());
     }
     if let Some(backend) = old.strip_prefix(PREFIX.0) {

@@ -1,19 +1,19 @@
 //! What `guarantees.txt` of 0.6.0 and 0.7.0 says in other words, or not at all. The first review after an upgrade reports none of that as a weakening.
 
-use crate::guarantees::{Admission, Fact, Guarantees, Kind, MAINTENANCE, Verb, warning};
-use crate::migrations::alerts::renamed;
+use crate::guarantees::{Admission, Fact, Guarantees, Kind, MAINTENANCE_FACT, Verb, warning};
+use crate::migrations::alerts::current_alert_name;
 
 /// The beginnings of exposures that it could have without stating them.
-const UNSTATED: [&str; 2] = [MAINTENANCE, "directive "];
+const UNSTATED_PREFIXES: [&str; 2] = [MAINTENANCE_FACT, "directive "];
 
 /// The beginnings of protections that are now part of the facts about clients.
-const MERGED: [&str; 2] = ["denied clients from ", "directive "];
+const MERGED_PREFIXES: [&str; 2] = ["denied clients from ", "directive "];
 
 /// Such a file, while it is compared with one of today. What it leaves unsaid cannot be added when it is read: only the new file tells.
 #[derive(Clone, Copy)]
-pub(crate) struct Unversioned<'g>(&'g Guarantees);
+pub(crate) struct UnversionedFile<'g>(&'g Guarantees);
 
-impl<'g> Unversioned<'g> {
+impl<'g> UnversionedFile<'g> {
     /// `None` if both files have one format.
     pub(crate) fn of(before: &'g Guarantees, after: &Guarantees) -> Option<Self> {
         (!before.has_format() && after.has_format()).then_some(Self(before))
@@ -21,8 +21,8 @@ impl<'g> Unversioned<'g> {
 
     /// Whether one of its facts that the new file lacks is only worded differently.
     pub(crate) fn is_reworded(self, old: &Fact) -> bool {
-        let mut beginnings = MERGED.iter();
-        beginnings.any(|beginning| old.text().starts_with(beginning))
+        let mut prefixes = MERGED_PREFIXES.iter();
+        prefixes.any(|prefix| old.text().starts_with(prefix))
     }
 
     /// Whether a fact that only the new file has may have held before.
@@ -33,11 +33,12 @@ impl<'g> Unversioned<'g> {
 
 fn may_have_held(new: &Fact, before: &Guarantees) -> bool {
     let edge = new.subject().split('/').next();
-    let own = || before.facts().filter(|old| old.subject() == new.subject());
-    if let Some((code, _, is_accepted)) = warning::parts(new.text()) {
-        return own().any(|old| warning::parts(old.text()) == Some((code, "", is_accepted)));
+    let subject_facts = || before.facts().filter(|old| old.subject() == new.subject());
+    if let Some((code, _, is_accepted)) = warning::parse_warning(new.text()) {
+        return subject_facts()
+            .any(|old| warning::parse_warning(old.text()) == Some((code, "", is_accepted)));
     }
-    if own().next().is_none() {
+    if subject_facts().next().is_none() {
         return false;
     }
     if Admission::is_topic_of(new.text()) {
@@ -45,12 +46,12 @@ fn may_have_held(new: &Fact, before: &Guarantees) -> bool {
         let mut exceptions = before
             .facts()
             .filter(|old| old.verb() == Verb::Allows && old.text().starts_with("directive "));
-        return !own().any(|old| Admission::is_topic_of(old.text()))
+        return !subject_facts().any(|old| Admission::is_topic_of(old.text()))
             || exceptions.any(|old| old.subject() == new.subject() || Some(old.subject()) == edge);
     }
-    UNSTATED
+    UNSTATED_PREFIXES
         .iter()
-        .any(|beginning| new.text().starts_with(beginning))
+        .any(|prefix| new.text().starts_with(prefix))
 }
 
 /// The fact about a built-in alert, with the alert's current name; `None` unless it was renamed.
@@ -59,7 +60,7 @@ pub(crate) fn with_renamed_alert(old: &Fact) -> Option<Fact> {
         return None;
     }
     let (name, rest) = old.text().split_once(' ')?;
-    let text = format!("{} {rest}", renamed(name)?);
+    let text = format!("{} {rest}", current_alert_name(name)?);
     Some(Fact::new(old.subject(), old.kind(), old.verb(), &text))
 }
 

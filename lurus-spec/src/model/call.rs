@@ -25,11 +25,11 @@ pub struct CallDoc {
 
 impl OptionDoc {
     /// The setter's call, or the argument of the constructor for a required option.
-    pub fn typed(&self) -> String {
+    pub fn call_syntax(&self) -> String {
         match (self.call, self.is_required()) {
             (Some(call), _) => call.to_owned(),
-            (None, true) => self.argument(),
-            (None, false) => format!(".{}({})", self.name, self.argument()),
+            (None, true) => self.example_argument(),
+            (None, false) => format!(".{}({})", self.name, self.example_argument()),
         }
     }
 
@@ -40,7 +40,7 @@ impl OptionDoc {
     }
 
     /// An example argument for the setter: its default if that is a value, otherwise an example for its type.
-    fn argument(&self) -> String {
+    fn example_argument(&self) -> String {
         let digits = |text: &&str| text.bytes().all(|byte| byte.is_ascii_digit());
         let default = self.default;
         // A default that is described in words is not a value.
@@ -78,10 +78,10 @@ impl OptionDoc {
 
 impl Manual {
     /// The constructor's call: `Service::new("service", images::WEB)`.
-    pub fn typed_new(&self) -> String {
+    pub fn constructor_syntax(&self) -> String {
         let required = self.options.iter().filter(|option| option.is_required());
         let arguments: String = required
-            .map(|option| format!(", {}", option.typed()))
+            .map(|option| format!(", {}", option.call_syntax()))
             .collect();
         format!("{}::new(\"{}\"{arguments})", self.ty, self.kind)
     }
@@ -118,7 +118,7 @@ mod tests {
     fn no_call_shows_a_type_where_a_value_is_typed() {
         for manual in BUILT_IN.iter().map(|built_in| built_in.manual) {
             for option in manual.all_options() {
-                let typed = option.typed();
+                let typed = option.call_syntax();
                 let is_type = typed == option.ty || typed.ends_with(&format!("({})", option.ty));
                 assert!(
                     !is_type,

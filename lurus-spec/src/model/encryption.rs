@@ -47,7 +47,7 @@ impl Encryption {
     }
 
     /// Whether clients and peers use TLS.
-    pub fn is_used(self) -> bool {
+    pub fn clients_use_tls(self) -> bool {
         self >= Self::Accepted
     }
 
@@ -58,7 +58,7 @@ impl Encryption {
 
     /// The next state on the way to `goal`.
     #[must_use]
-    pub fn towards(self, goal: Self) -> Self {
+    pub fn step_towards(self, goal: Self) -> Self {
         let (at, goal) = (self as usize, goal as usize);
         Self::ALL[goal.clamp(at.saturating_sub(1), at + 1)]
     }
@@ -76,9 +76,9 @@ mod tests {
 
     #[test]
     fn no_state_is_skipped() {
-        assert_eq!(Off.towards(Required), Offered);
-        assert_eq!(Accepted.towards(Required), Required);
-        assert_eq!(Required.towards(Off), Accepted);
-        assert_eq!(Offered.towards(Offered), Offered);
+        assert_eq!(Off.step_towards(Required), Offered);
+        assert_eq!(Accepted.step_towards(Required), Required);
+        assert_eq!(Required.step_towards(Off), Accepted);
+        assert_eq!(Offered.step_towards(Offered), Offered);
     }
 }

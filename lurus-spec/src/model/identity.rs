@@ -15,7 +15,7 @@ pub enum Prefix {
     #[default]
     Lurus,
     /// A prefix that the team chose.
-    Word(Name),
+    Custom(Name),
     /// No prefix, only the cluster's name.
     Nothing,
 }
@@ -34,41 +34,43 @@ impl<'a> Identity<'a> {
     /// and its files on hosts. `lurus-shop`, or `shop` without a prefix.
     pub fn project(self) -> String {
         match self.prefix {
-            Prefix::Lurus | Prefix::Word(_) => format!("{}-{}", self.word(), self.cluster),
+            Prefix::Lurus | Prefix::Custom(_) => {
+                format!("{}-{}", self.label_prefix(), self.cluster)
+            }
             Prefix::Nothing => self.cluster.to_string(),
         }
     }
 
     /// The word that distinguishes its labels and files from others: the prefix, or the cluster's name without one.
-    pub fn word(self) -> &'a str {
+    pub fn label_prefix(self) -> &'a str {
         match self.prefix {
             Prefix::Lurus => "lurus",
-            Prefix::Word(word) => word.as_str(),
+            Prefix::Custom(word) => word.as_str(),
             Prefix::Nothing => self.cluster.as_str(),
         }
     }
 
     /// The name of a container label: `lurus.host`.
     pub(crate) fn label(self, what: &str) -> String {
-        format!("{}.{what}", self.word())
+        format!("{}.{what}", self.label_prefix())
     }
 
     /// The name of a label on a Kubernetes object: `lurus/part`.
-    pub(crate) fn mark(self, what: &str) -> String {
-        format!("{}/{what}", self.word())
+    pub(crate) fn kubernetes_label(self, what: &str) -> String {
+        format!("{}/{what}", self.label_prefix())
     }
 
     /// The name of an Ansible variable: `lurus_packages`.
-    pub(crate) fn of_hosts(self, what: &str) -> String {
-        format!("{}_{what}", self.word().replace('-', "_"))
+    pub(crate) fn ansible_variable(self, what: &str) -> String {
+        format!("{}_{what}", self.label_prefix().replace('-', "_"))
     }
 
     /// The prefix of the variables that a target sets in containers. A prefix that the team chose is not reserved,
     /// because the team's own applications may have variables that begin with it.
-    pub(crate) fn reserved(self) -> &'static str {
+    pub(crate) fn reserved_env_prefix(self) -> &'static str {
         match self.prefix {
             Prefix::Lurus => "LURUS_",
-            Prefix::Word(_) | Prefix::Nothing => "MEMBER_",
+            Prefix::Custom(_) | Prefix::Nothing => "MEMBER_",
         }
     }
 }
@@ -77,7 +79,7 @@ impl From<Name> for Prefix {
     fn from(word: Name) -> Self {
         match word.as_str() {
             "lurus" => Self::Lurus,
-            _ => Self::Word(word),
+            _ => Self::Custom(word),
         }
     }
 }
@@ -87,7 +89,7 @@ impl fmt::Display for Prefix {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Lurus => f.write_str("lurus"),
-            Self::Word(word) => word.fmt(f),
+            Self::Custom(word) => word.fmt(f),
             Self::Nothing => Ok(()),
         }
     }

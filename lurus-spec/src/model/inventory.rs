@@ -154,13 +154,13 @@ impl Inventory {
         self.images.retain(keep);
     }
 
-    /// Pins the image of `instead` under the name of `image`. Fails with the handle that names no image.
+    /// Pins the image of `replacement` under the name of `image`. Fails with the handle that names no image.
     pub(crate) fn replace_image(
         &mut self,
         image: ImageRef,
-        instead: ImageRef,
+        replacement: ImageRef,
     ) -> Result<(), ImageRef> {
-        let other = self.image(instead.name()).ok_or(instead)?.clone();
+        let other = self.image(replacement.name()).ok_or(replacement)?.clone();
         let mut pins = self.images.iter_mut();
         let pin = pins.find(|pin| pin.name.as_str() == image.name());
         let pin = pin.ok_or(image)?;
@@ -180,7 +180,7 @@ impl Inventory {
     /// The host whose name is this text.
     pub fn find_host(&self, name: &str) -> Option<&Host> {
         let (key, sorted) = (search_key(name), &self.hosts_by_name);
-        let found = match name.len() <= IN_KEY {
+        let found = match name.len() <= SEARCH_KEY_BYTES {
             true => sorted.binary_search_by_key(&key, |&(other, _)| other),
             false => sorted.binary_search_by(|&(other, index)| {
                 let whole = || self.hosts[index].name.as_str().cmp(name);
@@ -192,15 +192,15 @@ impl Inventory {
 }
 
 /// How many bytes of a name its [`search_key`] has.
-const IN_KEY: usize = 15;
+const SEARCH_KEY_BYTES: usize = 15;
 
 /// The first bytes of a name and its length, as a number. It identifies a short name without a look at the host.
 fn search_key(name: &str) -> u128 {
-    let mut bytes = [0; IN_KEY + 1];
+    let mut bytes = [0; SEARCH_KEY_BYTES + 1];
     for (byte, own) in bytes.iter_mut().zip(name.bytes()) {
         *byte = own;
     }
-    bytes[IN_KEY] = u8::try_from(name.len()).unwrap_or(u8::MAX);
+    bytes[SEARCH_KEY_BYTES] = u8::try_from(name.len()).unwrap_or(u8::MAX);
     u128::from_be_bytes(bytes)
 }
 
@@ -459,7 +459,7 @@ impl Host {
     }
 
     /// Whether [`Host::open_ports`] has this port. The ssh port and the ports of members are not among them.
-    pub fn is_open(&self, port: u16, udp: bool) -> bool {
+    pub fn is_port_open(&self, port: u16, udp: bool) -> bool {
         let mut open = self.open_ports.iter();
         open.any(|set| set.value.port.get() == port && set.value.udp == udp)
     }

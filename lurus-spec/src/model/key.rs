@@ -12,7 +12,7 @@ use std::ops::RangeInclusive;
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Key {
-    pub(crate) form: Option<KeyFormat>,
+    pub(crate) format: Option<KeyFormat>,
     pub(crate) is_rotated: bool,
 }
 
@@ -34,7 +34,7 @@ impl Key {
     /// A key of any form. Generated values are 43 letters and digits.
     pub fn any() -> Self {
         Self {
-            form: None,
+            format: None,
             is_rotated: true,
         }
     }
@@ -68,7 +68,7 @@ impl Key {
 
     fn of(form: KeyFormat) -> Self {
         Self {
-            form: Some(form),
+            format: Some(form),
             is_rotated: true,
         }
     }
@@ -101,7 +101,7 @@ impl fmt::Display for KeyFormat {
 
 impl fmt::Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.form {
+        match self.format {
             Some(form) => write!(f, "{form}")?,
             None => f.write_str("any form")?,
         }

@@ -54,7 +54,7 @@ pub struct Leaves {
     path: String,
     origin: Option<Origin>,
     /// How often each key was used.
-    keyed: BTreeMap<String, usize>,
+    key_counts: BTreeMap<String, usize>,
     all: Vec<Leaf>,
     /// The number of leaves, if they are only counted.
     count: Option<usize>,
@@ -63,7 +63,7 @@ pub struct Leaves {
 impl Leaves {
     pub(crate) fn collect(option: &str, add: &dyn Fn(&mut Self)) -> Vec<Leaf> {
         let mut leaves = Self::default();
-        leaves.within(option, add);
+        leaves.add_nested(option, add);
         leaves.all
     }
 
@@ -77,7 +77,7 @@ impl Leaves {
     }
 
     /// Adds leaves below a field. The keys and places that `add` sets end with it.
-    pub(crate) fn within(&mut self, field: &str, add: &dyn Fn(&mut Self)) {
+    pub(crate) fn add_nested(&mut self, field: &str, add: &dyn Fn(&mut Self)) {
         if self.count.is_some() {
             return add(self);
         }
@@ -93,16 +93,16 @@ impl Leaves {
         if self.count.is_some() {
             return;
         }
-        let key = escaped(&key.to_string());
+        let key = percent_encode(&key.to_string());
         let first = format!("{}[{key}]", self.path);
-        let mut number = self.keyed.get(&first).copied().unwrap_or(1);
+        let mut number = self.key_counts.get(&first).copied().unwrap_or(1);
         let mut path = first.clone();
-        while self.keyed.contains_key(&path) {
+        while self.key_counts.contains_key(&path) {
             number += 1;
             path = format!("{}[{key} #{number}]", self.path);
         }
-        self.keyed.insert(path.clone(), 1);
-        self.keyed.insert(first, number);
+        self.key_counts.insert(path.clone(), 1);
+        self.key_counts.insert(first, number);
         self.path = path;
     }
 
@@ -113,7 +113,7 @@ impl Leaves {
     }
 
     /// Sets the place of the following leaves.
-    pub(crate) fn at(&mut self, origin: &Origin) {
+    pub(crate) fn set_origin(&mut self, origin: &Origin) {
         self.origin = Some(origin.clone());
     }
 
@@ -137,7 +137,7 @@ impl Leaves {
         value: &dyn Display,
         origin: &Origin,
     ) {
-        self.within(field, &|leaves| {
+        self.add_nested(field, &|leaves| {
             leaves.key(key);
             leaves.value_at("", value, origin);
         });
@@ -201,14 +201,14 @@ impl Leaves {
     fn path_of(&self, field: &str) -> String {
         match self.path.is_empty() || field.is_empty() {
             true => format!("{}{field}", self.path),
-            false => format!("{}.{}", self.path, escaped(field)),
+            false => format!("{}.{}", self.path, percent_encode(field)),
         }
     }
 }
 
 /// Percent-encodes what would end a key, a path or a line. Not with `percent-encoding`, which also encodes every letter beyond
 /// ASCII: reviewers read these paths.
-fn escaped(text: &str) -> String {
+fn percent_encode(text: &str) -> String {
     let mut escaped = String::new();
     for c in text.chars() {
         match c.is_control() || matches!(c, '[' | ']' | '"') {

@@ -34,7 +34,7 @@ pub struct Loss {
     /// Which kind of domain.
     pub domain: FailureDomain,
     /// The only domain that is lost, if the claim names one.
-    pub named: Option<String>,
+    pub named_domain: Option<String>,
     /// Components that may fail: accepted single points of failure, listed in the runbook.
     pub except: BTreeSet<Name>,
     /// How long the stores and the virtual IP may pause, if the claim limits that.
@@ -52,7 +52,11 @@ impl Loss {
         for zone in hosts.filter_map(|host| host.zone.as_ref()) {
             *zones.entry(zone.as_str()).or_default() += 1;
         }
-        zones.retain(|zone, _| self.named.as_deref().is_none_or(|named| named == *zone));
+        zones.retain(|zone, _| {
+            self.named_domain
+                .as_deref()
+                .is_none_or(|named| named == *zone)
+        });
         let mut sizes = Vec::from_iter(zones.into_values());
         sizes.sort_unstable();
         sizes.into_iter().rev().take(self.count).sum()
@@ -67,7 +71,7 @@ impl Loss {
         Self {
             count,
             domain: FailureDomain::Host,
-            named: None,
+            named_domain: None,
             except: BTreeSet::new(),
             within: None,
         }
@@ -78,7 +82,7 @@ impl Loss {
     /// particular one.
     pub fn zone(name: impl Into<String>) -> Self {
         Self {
-            named: Some(name.into()),
+            named_domain: Some(name.into()),
             ..Self::of(1).zones()
         }
     }
@@ -107,7 +111,7 @@ impl Loss {
 
 impl fmt::Display for Loss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(name) = &self.named {
+        if let Some(name) = &self.named_domain {
             return write!(f, "{} {name}", self.domain);
         }
         let plural = if self.count == 1 { "" } else { "s" };
@@ -120,7 +124,7 @@ impl Nested for Loss {
         let Self {
             count: _,
             domain: _,
-            named: _,
+            named_domain: _,
             except,
             within,
         } = self;

@@ -7,7 +7,7 @@ use crate::literal::{Cidr, HostName, Ip, PublicIpv6};
 use crate::report::Origin;
 
 /// Addresses that cannot be reached from outside (RFC 1918, RFC 6598).
-pub(crate) const NOT_PUBLIC: [Cidr; 4] = [
+pub(crate) const NON_PUBLIC_RANGES: [Cidr; 4] = [
     Cidr::containing(Ip::new(10, 0, 0, 0), 8),
     Cidr::containing(Ip::new(172, 16, 0, 0), 12),
     Cidr::containing(Ip::new(192, 168, 0, 0), 16),
@@ -19,7 +19,10 @@ pub fn is_public(address: IpAddr) -> bool {
     match address {
         IpAddr::V4(ip) => {
             let is_special = matches!(ip.octets()[0], 0 | 127 | 224..) || ip.is_link_local();
-            !is_special && !NOT_PUBLIC.iter().any(|range| range.contains(ip.into()))
+            !is_special
+                && !NON_PUBLIC_RANGES
+                    .iter()
+                    .any(|range| range.contains(ip.into()))
         }
         IpAddr::V6(ip) => ip.to_string().parse::<PublicIpv6>().is_ok(),
     }
@@ -32,7 +35,7 @@ pub struct PublicAddress {
     /// The address.
     pub ip: IpAddr,
     /// Whether a router has it, and not the host.
-    pub is_translated: bool,
+    pub is_nat: bool,
     /// Where it was written.
     pub origin: Origin,
 }
@@ -41,7 +44,7 @@ impl PublicAddress {
     /// Its key in the inventory.
     pub fn key(&self) -> &'static str {
         match self.ip {
-            IpAddr::V4(_) if self.is_translated => "public_nat",
+            IpAddr::V4(_) if self.is_nat => "public_nat",
             IpAddr::V4(_) => "public",
             IpAddr::V6(_) => "public_ipv6",
         }
@@ -59,18 +62,19 @@ pub fn bracketed(ip: IpAddr) -> String {
 impl Host {
     /// Its public addresses, IPv4 first.
     pub(crate) fn public_addresses(&self) -> Vec<PublicAddress> {
-        let address = |ip: IpAddr, is_translated, origin: &Origin| PublicAddress {
+        let address = |ip: IpAddr, is_nat, origin: &Origin| PublicAddress {
             ip,
-            is_translated,
+            is_nat,
             origin: origin.clone(),
         };
-        let own = self.public.iter();
-        let own = own.map(|set| address(set.value.addr().into(), false, &set.origin));
+        let interface_addresses = self.public.iter();
+        let interface_addresses =
+            interface_addresses.map(|set| address(set.value.addr().into(), false, &set.origin));
         let nat = self.public_nat.iter();
         let nat = nat.map(|set| address(set.value.addr().into(), true, &set.origin));
         let ipv6 = self.public_ipv6.iter();
         let ipv6 = ipv6.map(|set| address(set.value.addr().into(), false, &set.origin));
-        own.chain(nat).chain(ipv6).collect()
+        interface_addresses.chain(nat).chain(ipv6).collect()
     }
 }
 
@@ -84,8 +88,6 @@ impl Inventory {
     /// The public addresses on a host's own interfaces.
     pub(crate) fn bound_addresses(&self, host: &HostName) -> Vec<IpAddr> {
         let all = self.public_addresses(host).into_iter();
-        all.filter(|one| !one.is_translated)
-            .map(|one| one.ip)
-            .collect()
+        all.filter(|one| !one.is_nat).map(|one| one.ip).collect()
     }
 }

@@ -28,7 +28,7 @@ pub struct Recovery {
     /// The components whose data it is about; empty for all that no other claim names.
     pub of: Vec<Setting<Name>>,
     /// The RPO: writes from at most this long before the failure may be lost.
-    pub losing: Option<Setting<Duration>>,
+    pub rpo: Option<Setting<Duration>>,
     /// The RTO: how long a restore may take.
     pub within: Option<Setting<Duration>>,
     /// Components whose data may be lost, each with the reason.
@@ -44,7 +44,7 @@ impl Recovery {
         Self {
             backups: backups.name().clone(),
             of: Vec::new(),
-            losing: None,
+            rpo: None,
             within: None,
             except: BTreeMap::new(),
             refused: Vec::new(),
@@ -68,7 +68,7 @@ impl Recovery {
     pub fn losing(mut self, longest: impl Into<Input<Duration>>) -> Self {
         let origin = Origin::caller();
         let longest = accept(&mut self.refused, "losing", longest.into(), origin.clone());
-        self.losing = longest.map(|longest| Setting::new(longest, origin));
+        self.rpo = longest.map(|longest| Setting::new(longest, origin));
         self
     }
 
@@ -126,7 +126,7 @@ impl fmt::Display for Recovery {
             [] => write!(f, "everything from {}", self.backups)?,
             names => write!(f, "{} from {}", names.join(" "), self.backups)?,
         }
-        if let Some(longest) = &self.losing {
+        if let Some(longest) = &self.rpo {
             write!(f, " losing {}", longest.value)?;
         }
         if let Some(longest) = &self.within {
@@ -144,7 +144,7 @@ impl Nested for Recovery {
         let Self {
             backups,
             of,
-            losing,
+            rpo,
             within,
             except,
             refused: _,
@@ -154,7 +154,7 @@ impl Nested for Recovery {
             true => leaves.name(&format!("everything from {backups}")),
             false => leaves.name(&format!("{} from {backups}", names.join(" "))),
         }
-        leaves.setting("losing", losing);
+        leaves.setting("losing", rpo);
         leaves.setting("within", within);
         for (component, reason) in except {
             leaves.entry("except", component, &reason.value, &reason.origin);
@@ -190,7 +190,7 @@ mod tests {
         let losing = |component: &str, backups: &Ref| {
             let component: Name = component.parse().unwrap();
             let claim = Recovery::about(&claims, &component, &backups.0)?;
-            claim.value.losing.as_ref().map(|set| set.value.to_string())
+            claim.value.rpo.as_ref().map(|set| set.value.to_string())
         };
         assert_eq!(losing("pg", &near).as_deref(), Some("1m"));
         assert_eq!(losing("pg", &far), None);

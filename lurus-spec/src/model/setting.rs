@@ -51,7 +51,11 @@ pub struct Refused {
 
 impl Refused {
     /// A second value of an option. `help` says how to have both, or to choose one.
-    pub(crate) fn second(option: &'static str, [first, second]: [&Origin; 2], help: &str) -> Self {
+    pub(crate) fn duplicate(
+        option: &'static str,
+        [first, second]: [&Origin; 2],
+        help: &str,
+    ) -> Self {
         Self {
             option,
             text: String::new(),
@@ -71,7 +75,11 @@ pub(crate) fn set_once<T: PartialEq>(
     help: &str,
 ) {
     if let Some(first) = slot.as_ref().filter(|first| first.value != new.value) {
-        refused.push(Refused::second(option, [&first.origin, &new.origin], help));
+        refused.push(Refused::duplicate(
+            option,
+            [&first.origin, &new.origin],
+            help,
+        ));
     }
     *slot = Some(new);
 }
@@ -106,8 +114,8 @@ pub(crate) fn accept_corrected<T: FromStr>(
     input: Input<T>,
     origin: Origin,
 ) -> Option<T> {
-    let meant = input.refusal().and_then(Refusal::meant);
-    accept(refused, option, input, origin).or(meant)
+    let suggestion = input.refusal().and_then(Refusal::meant);
+    accept(refused, option, input, origin).or(suggestion)
 }
 
 /// The settings that every component has: its name, its placement, and the texts that its setters rejected.
@@ -238,9 +246,9 @@ impl Meta {
         })
     }
 
-    /// The memory limit that the author set for a member, or `otherwise`.
-    pub fn memory_or(&self, otherwise: Size) -> Size {
-        self.memory.as_ref().map_or(otherwise, |set| set.value)
+    /// The memory limit that the author set for a member, or `fallback`.
+    pub fn memory_or(&self, fallback: Size) -> Size {
+        self.memory.as_ref().map_or(fallback, |set| set.value)
     }
 
     /// The place to show in findings about an option: where it was set, or the place of the component if the default is
@@ -291,7 +299,7 @@ pub struct OptionDoc {
     pub needs: Option<TargetFeature>,
     /// True when the option also works on a platform that replaces the component with its own service.
     pub entrusted: bool,
-    /// How to call the setter, if the type does not show it: see [`OptionDoc::typed`].
+    /// How to call the setter, if the type does not show it: see [`OptionDoc::call_syntax`].
     pub call: Option<&'static str>,
     /// How to create the values that it takes.
     pub values: &'static [ValueDoc],
@@ -347,7 +355,7 @@ pub struct ChangeCost {
     /// The cost.
     pub cost: OptionCost,
     /// A surprising effect of the change, and what to do about it.
-    pub told: Option<&'static str>,
+    pub warning: Option<&'static str>,
 }
 
 /// Computes what a change costs, from the name of the option, its old value and its new one. A

@@ -58,8 +58,8 @@ impl<R: ComponentRef> From<&R> for Omitted {
 }
 
 impl From<TargetFeature> for Omitted {
-    fn from(ability: TargetFeature) -> Self {
-        Self::TargetFeature(ability)
+    fn from(target_feature: TargetFeature) -> Self {
+        Self::TargetFeature(target_feature)
     }
 }
 
@@ -68,7 +68,7 @@ impl fmt::Display for Omitted {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Component(name) => write!(f, "&{}", name.as_str().replace('-', "_")),
-            Self::TargetFeature(ability) => write!(f, "TargetFeature::{ability}"),
+            Self::TargetFeature(target_feature) => write!(f, "TargetFeature::{target_feature}"),
         }
     }
 }

@@ -11,9 +11,9 @@ pub struct Upgrade {
     /// The name of the image in the inventory.
     pub image: &'static str,
     /// The text before the version in its tag, such as `-pg` in `3.2.0-pg16`; empty if the tag begins with the version.
-    pub mark: &'static str,
+    pub version_prefix: &'static str,
     /// The largest allowed step.
-    pub step: VersionStep,
+    pub max_step: VersionStep,
     /// What happens after a larger step, and what to do instead.
     pub instead: &'static str,
 }
@@ -26,49 +26,50 @@ pub enum VersionStep {
     /// To the next minor number, and never back.
     NextMinor,
     /// To any later version, and never back to an earlier minor number.
-    NeverBack,
+    NoDowngrade,
     /// From a release before this one, to no later minor number than that of this release.
     Through([u32; 3]),
     /// To a later major number only if the tag has the former one after this text, because the
     /// image then has the binaries of both: `-from16`.
     Beside(&'static str),
     /// To any version. The image is only the base of another one, which has a limit of its own.
-    Base,
+    BaseImage,
 }
 
 impl Upgrade {
     /// True when the new pin is too far from the old one. Tags without such a version are always allowed.
     #[must_use]
     pub fn refuses(&self, before: &str, after: &str) -> bool {
-        let versions = version(before, self.mark).zip(version(after, self.mark));
+        let versions =
+            version(before, self.version_prefix).zip(version(after, self.version_prefix));
         let Some((old, new)) = versions else {
             return false;
         };
         let ([major, minor, _], [new_major, new_minor, _]) = (old, new);
         let goes_back = new[..2] < old[..2];
-        match self.step {
+        match self.max_step {
             VersionStep::SameMajor => new_major != major,
             VersionStep::NextMinor => {
                 new_major != major || goes_back || new_minor > minor.saturating_add(1)
             }
-            VersionStep::NeverBack => goes_back,
+            VersionStep::NoDowngrade => goes_back,
             VersionStep::Through(release) => old < release && new[..2] > release[..2],
             VersionStep::Beside(mark) => {
                 let previous = version(after, mark).map(|[previous, ..]| previous);
                 new_major < major || new_major > major && previous != Some(major)
             }
-            VersionStep::Base => false,
+            VersionStep::BaseImage => false,
         }
     }
 
     /// The text of the old tag, such as `-from16`, if the new image no longer has the binaries of that version.
-    pub(crate) fn drops(&self, before: &str, after: &str) -> Option<String> {
-        let VersionStep::Beside(mark) = self.step else {
+    pub(crate) fn dropped_marker(&self, before: &str, after: &str) -> Option<String> {
+        let VersionStep::Beside(mark) = self.max_step else {
             return None;
         };
         let [previous, ..] = version(before, mark)?;
         let has_it = |mark| version(after, mark).is_some_and(|[major, ..]| major == previous);
-        (!has_it(mark) && !has_it(self.mark)).then(|| format!("{mark}{previous}"))
+        (!has_it(mark) && !has_it(self.version_prefix)).then(|| format!("{mark}{previous}"))
     }
 }
 
@@ -87,12 +88,12 @@ fn version(pin: &str, mark: &str) -> Option<[u32; 3]> {
 
 #[cfg(test)]
 mod tests {
-    use super::VersionStep::{Base, Beside, NeverBack, NextMinor, SameMajor, Through};
+    use super::VersionStep::{BaseImage, Beside, NextMinor, NoDowngrade, SameMajor, Through};
     use super::*;
 
     #[test]
     fn a_version_that_does_not_read_the_data_is_refused() {
-        for (mark, step, before, after, refuses) in [
+        for (version_prefix, max_step, before, after, refuses) in [
             ("", SameMajor, "16.9-bookworm", "16.10-bookworm", false),
             ("", SameMajor, "16.9-bookworm", "17.0-bookworm", true),
             ("", SameMajor, "16.9-bookworm", "15.13-bookworm", true),
@@ -111,10 +112,10 @@ mod tests {
             ("", NextMinor, "v1.35.5-k3s1", "v1.36.0-k3s1", false),
             ("", NextMinor, "v1.35.5-k3s1", "v1.37.0-k3s1", true),
             ("", NextMinor, "v3.5.9", "v4.0.0", true),
-            ("", NeverBack, "7.2.17-alpine", "8.6.1-alpine", false),
-            ("", NeverBack, "7.2.17-alpine", "7.2.5-alpine", false),
-            ("", NeverBack, "7.4.2-alpine", "7.2.17-alpine", true),
-            ("", NeverBack, "8.0.0", "7.4.2", true),
+            ("", NoDowngrade, "7.2.17-alpine", "8.6.1-alpine", false),
+            ("", NoDowngrade, "7.2.17-alpine", "7.2.5-alpine", false),
+            ("", NoDowngrade, "7.4.2-alpine", "7.2.17-alpine", true),
+            ("", NoDowngrade, "8.0.0", "7.4.2", true),
             // Some releases have to be run before the next minor version.
             ("", Through([3, 5, 26]), "v3.5.9", "v3.5.36", false),
             ("", Through([3, 5, 26]), "v3.5.9", "v3.6.0", true),
@@ -158,12 +159,12 @@ mod tests {
                 "4.1.5-pg16-from17",
                 true,
             ),
-            ("", Base, "16.9-bookworm", "17.5-bookworm", false),
+            ("", BaseImage, "16.9-bookworm", "17.5-bookworm", false),
         ] {
             let upgrade = Upgrade {
                 image: "app",
-                mark,
-                step,
+                version_prefix,
+                max_step,
                 instead: "",
             };
             let [before, after] = [before, after].map(|tag| format!("example/app:{tag}"));

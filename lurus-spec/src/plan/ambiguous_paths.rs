@@ -20,14 +20,14 @@ const SLASH: &str = r"(?:[/\x5c]|%(?:25)*(?:2f|5c))";
 /// What some routers trim from a segment.
 const SPACE: &str = r"(?:[\x00-\x20\x85\xa0\xc2]|%(?:25)*(?:[01][0-9a-f]|20|85|a0|c2))";
 /// What may stand between two segments: a slash, a space, or a parameter up to its slash.
-const GAP: &str = r"(?:[/\x5c\x00-\x20\x85\xa0\xc2]|%(?:25)*(?:[01][0-9a-f]|2[0f]|5c|85|a0|c2)|(?:;|%(?:25)*3b)[^/?]*/)";
+const SEGMENT_SEPARATOR: &str = r"(?:[/\x5c\x00-\x20\x85\xa0\xc2]|%(?:25)*(?:[01][0-9a-f]|2[0f]|5c|85|a0|c2)|(?:;|%(?:25)*3b)[^/?]*/)";
 /// A parameter with an odd slash, which may end there or later. It is refused whatever follows: trying both takes exponential time.
-const UNDECIDED: &str = r"(?:;|%(?:25)*3b)[^/?]*(?:\x5c|%(?:25)*(?:2f|5c))";
+const AMBIGUOUS_PARAMETER: &str = r"(?:;|%(?:25)*3b)[^/?]*(?:\x5c|%(?:25)*(?:2f|5c))";
 /// What ends a segment, apart from a slash.
-const END: &str = "$|[;?#]|%(?:25)*(?:00|23|3b|3f)";
+const SEGMENT_END: &str = "$|[;?#]|%(?:25)*(?:00|23|3b|3f)";
 const DOT: &str = "(?:[.]|%(?:25)*2e)";
 /// Nginx reads no word of more than 4,096 bytes.
-const MAX_LENGTH: usize = 4000;
+const MAX_PATTERN_LENGTH: usize = 4000;
 
 /// Requests that an edge refuses.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -40,13 +40,15 @@ pub(crate) struct RejectedRequests {
 }
 
 /// The pattern of a path with the segment `.` or `..` in any encoding, or with hexadecimal digits that are themselves encoded.
-pub(crate) fn dot_segments() -> String {
+pub(crate) fn dot_segment_pattern() -> String {
     let nested = format!("%(?:25)+[0-9a-f]?{PERCENT}(?:3[0-9]|[46][1-6])");
-    format!("[^?]*(?:{SLASH}{SPACE}*{DOT}{SPACE}*(?:{DOT}{SPACE}*)?(?:{SLASH}|{END})|{nested})")
+    format!(
+        "[^?]*(?:{SLASH}{SPACE}*{DOT}{SPACE}*(?:{DOT}{SPACE}*)?(?:{SLASH}|{SEGMENT_END})|{nested})"
+    )
 }
 
 /// The pattern of a path whose first segment a router may read as a host.
-pub(crate) fn double_slash() -> String {
+pub(crate) fn double_slash_pattern() -> String {
     format!("/{SLASH}")
 }
 
@@ -69,26 +71,29 @@ impl<'a> AmbiguousPaths<'a> {
     }
 
     /// A route that admits fewer clients than the one around it. No reading may lead there unless the edge's does.
-    pub(crate) fn guard(&mut self, route: &str) {
-        self.protect(route, false, literal(route));
+    pub(crate) fn add_guarded_route(&mut self, route: &str) {
+        self.protect_path(route, false, literal_pattern(route));
     }
 
     /// A path that the edge refuses in its plain spelling.
-    pub(crate) fn deny(&mut self, denied: &DeniedPath) {
+    pub(crate) fn add_denied_path(&mut self, denied: &DeniedPath) {
         match denied {
-            DeniedPath::Exact(path) => self.protect(path, true, escaped(path) + "/?(?:[?]|$)"),
-            DeniedPath::Prefix(path) => self.protect(path, false, escaped(path)),
+            DeniedPath::Exact(path) => {
+                self.protect_path(path, true, escape_path(path) + "/?(?:[?]|$)")
+            }
+            DeniedPath::Prefix(path) => self.protect_path(path, false, escape_path(path)),
         }
     }
 
     /// A route that admits more clients than the one around it. The edge's reading may lead there only if every other does.
-    pub(crate) fn open(&mut self, route: &str) {
+    pub(crate) fn add_open_route(&mut self, route: &str) {
         if route == "/" {
             return;
         }
-        let except = literal(route);
-        let pattern = fitting(route, &except, |path| {
-            let segments = segments(path).map(|segment| format!("{SLASH}+{}", word(segment)));
+        let except = literal_pattern(route);
+        let pattern = truncated_pattern(route, &except, |path| {
+            let segments =
+                segments(path).map(|segment| format!("{SLASH}+{}", segment_pattern(segment)));
             let end = path.ends_with('/').then(|| format!("(?:{SLASH}|[?#]|$)"));
             segments.chain(end).collect()
         });
@@ -100,7 +105,7 @@ impl<'a> AmbiguousPaths<'a> {
     }
 
     /// A route whose service does not get the paths around it. After two slashes, its first segment may be read as a host.
-    pub(crate) fn enter(&mut self, route: &str) {
+    pub(crate) fn add_nested_service(&mut self, route: &str) {
         let Some(first) = segments(route).next() else {
             return;
         };
@@ -110,9 +115,9 @@ impl<'a> AmbiguousPaths<'a> {
         };
         self.push(RejectedRequests {
             what: format!("A service may read //{first} as a host, and what follows as the path."),
-            pattern: fitting(first, "", |part| match part == first {
-                true => format!("/{SLASH}+{}{end}", word(part)),
-                false => format!("/{SLASH}+{}", word(part)),
+            pattern: truncated_pattern(first, "", |part| match part == first {
+                true => format!("/{SLASH}+{}{end}", segment_pattern(part)),
+                false => format!("/{SLASH}+{}", segment_pattern(part)),
             }),
             except: String::new(),
         });
@@ -123,30 +128,30 @@ impl<'a> AmbiguousPaths<'a> {
             let tab = r"[^?]*(?:%0[9ad]|[\x09\x0a\x0d])";
             self.refusals.push(RejectedRequests {
                 what: "Routers disagree on where the segments of these paths begin.".to_owned(),
-                pattern: format!("(?:/(?:/+[^/?]*)?{AMBIGUOUS_SLASH}|{GAP}*{UNDECIDED}|{tab})"),
+                pattern: format!("(?:/(?:/+[^/?]*)?{AMBIGUOUS_SLASH}|{SEGMENT_SEPARATOR}*{AMBIGUOUS_PARAMETER}|{tab})"),
                 except: String::new(),
             });
         }
         self.refusals
     }
 
-    fn protect(&mut self, path: &str, is_exact: bool, plain: String) {
+    fn protect_path(&mut self, path: &str, is_exact: bool, plain: String) {
         if segments(path).next().is_none() {
             return;
         }
-        let mut meant = vec![plain];
+        let mut intended_spellings = vec![plain];
         for route in ambiguous_routes(path, is_exact, &self.routes) {
-            meant.push(match path.strip_suffix('/') == Some(route) {
-                true => escaped(route) + "(?:[?]|$)",
-                false => literal(route),
+            intended_spellings.push(match path.strip_suffix('/') == Some(route) {
+                true => escape_path(route) + "(?:[?]|$)",
+                false => literal_pattern(route),
             });
         }
-        let except = format!("(?-i:{})", meant.join("|"));
+        let except = format!("(?-i:{})", intended_spellings.join("|"));
         self.has_guards = true;
         self.push(RejectedRequests {
             what: format!("Other spellings of {path}."),
-            pattern: fitting(path, &except, |part| {
-                any_reading(part, is_exact && part == path)
+            pattern: truncated_pattern(path, &except, |part| {
+                any_spelling_pattern(part, is_exact && part == path)
             }),
             except,
         });
@@ -175,25 +180,32 @@ pub(crate) fn ambiguous_routes<'r>(path: &str, is_exact: bool, routes: &[&'r str
 }
 
 /// The pattern of all targets that some router reads as this path, or, unless it is exact, as one that begins so.
-fn any_reading(path: &str, is_exact: bool) -> String {
+fn any_spelling_pattern(path: &str, is_exact: bool) -> String {
     let mut rest = match (is_exact, path.ends_with('/')) {
-        (true, _) => format!("{GAP}*(?:{DOT}|{END})"),
-        (false, true) => format!("{SPACE}*(?:{SLASH}|{DOT}|{END})"),
+        (true, _) => format!("{SEGMENT_SEPARATOR}*(?:{DOT}|{SEGMENT_END})"),
+        (false, true) => format!("{SPACE}*(?:{SLASH}|{DOT}|{SEGMENT_END})"),
         (false, false) => String::new(),
     };
     let segments = Vec::from_iter(segments(path));
-    for word in segments.iter().skip(1).rev().map(|segment| word(segment)) {
-        rest = format!("(?:{UNDECIDED}|{GAP}+(?:{UNDECIDED}|{word}{rest}))");
+    for word in segments
+        .iter()
+        .skip(1)
+        .rev()
+        .map(|segment| segment_pattern(segment))
+    {
+        rest = format!(
+            "(?:{AMBIGUOUS_PARAMETER}|{SEGMENT_SEPARATOR}+(?:{AMBIGUOUS_PARAMETER}|{word}{rest}))"
+        );
     }
-    let first = segments.first().copied().map_or_default(word);
-    format!("(?://+[^/?]+)?/{GAP}*{first}{rest}")
+    let first = segments.first().copied().map_or_default(segment_pattern);
+    format!("(?://+[^/?]+)?/{SEGMENT_SEPARATOR}*{first}{rest}")
 }
 
 /// The pattern of a path, or of as much of its beginning as fits beside the exceptions. That refuses more, from about 80 characters on.
-fn fitting(mut path: &str, except: &str, pattern: impl Fn(&str) -> String) -> String {
+fn truncated_pattern(mut path: &str, except: &str, pattern: impl Fn(&str) -> String) -> String {
     loop {
         let full_pattern = pattern(path);
-        if full_pattern.len() + except.len() <= MAX_LENGTH || path.len() <= 2 {
+        if full_pattern.len() + except.len() <= MAX_PATTERN_LENGTH || path.len() <= 2 {
             return full_pattern;
         }
         path = &path[..path.floor_char_boundary(path.len() - 1)];
@@ -205,7 +217,7 @@ fn segments(path: &str) -> impl Iterator<Item = &str> {
 }
 
 /// A segment in which each character may be encoded.
-fn word(segment: &str) -> String {
+fn segment_pattern(segment: &str) -> String {
     let each = segment.bytes().map(|byte| {
         let lower = byte.to_ascii_lowercase();
         let code = match lower.is_ascii_lowercase() {
@@ -219,25 +231,25 @@ fn word(segment: &str) -> String {
             b's' => r"|\xc5\xbf|%c5%bf",
             _ => "",
         };
-        format!("(?:{}|{PERCENT}{code}{folded})", character(lower))
+        format!("(?:{}|{PERCENT}{code}{folded})", escape_byte(lower))
     });
     each.collect()
 }
 
 /// The targets that spell a route as the description does. `/api/` also takes `/api`.
-fn literal(route: &str) -> String {
+fn literal_pattern(route: &str) -> String {
     match route.strip_suffix('/') {
-        Some(bare) => escaped(bare) + "(?:[/?]|$)",
-        None => escaped(route),
+        Some(bare) => escape_path(bare) + "(?:[/?]|$)",
+        None => escape_path(route),
     }
 }
 
-fn escaped(path: &str) -> String {
-    path.bytes().map(character).collect()
+fn escape_path(path: &str) -> String {
+    path.bytes().map(escape_byte).collect()
 }
 
 /// Without the backslash escapes that configuration files read themselves.
-fn character(byte: u8) -> String {
+fn escape_byte(byte: u8) -> String {
     match byte {
         b'.' => "[.]".to_owned(),
         _ if byte.is_ascii_alphanumeric() || b"/_~-@".contains(&byte) => char::from(byte).into(),

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::runbook_line::{act, tokenize};
+use super::runbook_line::{parse_action, tokenize};
 use super::{MemberAction, Text};
 use crate::literal::{Name, SecretName};
 use crate::model::leaves::short_digest;
@@ -68,7 +68,7 @@ pub enum ParameterKind {
     /// A member of the subject.
     Member,
     /// What a check has printed as `set NAME=VALUE`.
-    Found,
+    CheckOutput,
 }
 
 /// A step that is safe to repeat until it has succeeded once.
@@ -84,13 +84,13 @@ pub struct AutomatedStep {
     /// Whether it is a check whose commands all have to fail.
     pub must_fail: bool,
     /// The text after which the program of an `instead` is stopped.
-    pub until: Option<String>,
+    pub stop_marker: Option<String>,
     /// Whether its programs are told that the command still runs, so that they can end with it.
     pub is_attached: bool,
     /// What the operator is asked before it, because only the earlier steps can show what it will do.
     pub prompt: Option<&'static str>,
     /// Its title in the journals of an earlier release.
-    pub formerly: Option<String>,
+    pub legacy_title: Option<String>,
     pub(crate) lines: Vec<Vec<String>>,
 }
 
@@ -104,7 +104,7 @@ pub enum Effect {
     /// It overwrites or deletes data.
     Destroy,
     /// A precaution, without which the operator may go on.
-    Trial,
+    Precaution,
     /// It is repeated until it succeeds.
     Wait,
     /// A rolling restart of those of its members that run.
@@ -135,7 +135,7 @@ pub enum MemberSelector {
     /// The primary, or else one that runs, or else a container in place of the named one.
     Any,
     /// The named one, or a container in its place if it does not run.
-    At,
+    NamedOrStandIn,
     /// The named one if it runs and its host answers, and else nobody.
     Running,
     /// The one with the group's recovered server, or else the best place for that.
@@ -148,15 +148,17 @@ impl MemberSelector {
     const PREFIXES: [(&str, Self); 6] = [
         ("primary:", Self::Primary),
         ("any:", Self::Any),
-        ("at:", Self::At),
+        ("at:", Self::NamedOrStandIn),
         ("running:", Self::Running),
         ("past:", Self::RecoveryServer),
         ("stopped:", Self::Stopped),
     ];
 
     /// As an act names it: `primary:pg-1`.
-    pub(crate) fn of(self, member: &Name) -> String {
-        let found = Self::PREFIXES.iter().find(|(_, pick)| *pick == self);
+    pub(crate) fn qualify(self, member: &Name) -> String {
+        let found = Self::PREFIXES
+            .iter()
+            .find(|(_, selector)| *selector == self);
         format!("{}{member}", found.map_or("", |(prefix, _)| prefix))
     }
 }
@@ -180,7 +182,7 @@ impl Automation {
         let options = self.parameters.iter().filter_map(|parameter| {
             let name = &parameter.name;
             let value = match parameter.kind {
-                ParameterKind::Found => return None,
+                ParameterKind::CheckOutput => return None,
                 ParameterKind::Time | ParameterKind::Position => "TIME".to_owned(),
                 ParameterKind::Member => "MEMBER".to_owned(),
                 ParameterKind::Flag => "yes".to_owned(),
@@ -200,7 +202,7 @@ impl Automation {
     }
 
     /// Reads the line of a `command` block.
-    pub(crate) fn declared(procedure: &str, line: &str) -> Result<Self, String> {
+    pub(crate) fn parse_declaration(procedure: &str, line: &str) -> Result<Self, String> {
         let words: Vec<&str> = line.split_whitespace().collect();
         let [verb, subject, parameters @ ..] = &words[..] else {
             return Err(format!("the command `{line}` needs a verb and a subject"));
@@ -213,13 +215,13 @@ impl Automation {
                 "text" => ParameterKind::Text,
                 "flag" => ParameterKind::Flag,
                 "member" => ParameterKind::Member,
-                "found" => ParameterKind::Found,
+                "found" => ParameterKind::CheckOutput,
                 _ => return Err(format!("`{word}` needs a type, as in `{name}:text`")),
             };
             Ok(Parameter {
                 name: name.to_owned(),
                 kind,
-                is_required: !word.ends_with('?') && kind != ParameterKind::Found,
+                is_required: !word.ends_with('?') && kind != ParameterKind::CheckOutput,
             })
         });
         Ok(Self {
@@ -265,16 +267,16 @@ impl AutomatedStep {
             effect,
             title: title.into(),
             must_fail: false,
-            until: None,
+            stop_marker: None,
             is_attached: false,
             prompt: None,
-            formerly: None,
+            legacy_title: None,
             lines: Vec::new(),
         }
     }
 
     /// Adds acts, each as its words.
-    pub(crate) fn with(mut self, lines: impl IntoIterator<Item = Vec<String>>) -> Self {
+    pub(crate) fn with_actions(mut self, lines: impl IntoIterator<Item = Vec<String>>) -> Self {
         self.lines.extend(lines);
         self
     }
@@ -285,7 +287,7 @@ impl AutomatedStep {
     }
 
     /// Reads a block; `None` if its head names no effect.
-    pub(super) fn read(head: &str, text: &str) -> Option<Self> {
+    pub(super) fn parse_block(head: &str, text: &str) -> Option<Self> {
         let (effect, title) = head.split_once(": ")?;
         let attached = effect.strip_prefix("attached ");
         let effect = attached.unwrap_or(effect);
@@ -295,7 +297,7 @@ impl AutomatedStep {
             "check" | "check-fails" => Effect::Check,
             "change" => Effect::Change,
             "destroy" => Effect::Destroy,
-            "try" => Effect::Trial,
+            "try" => Effect::Precaution,
             "wait" => Effect::Wait,
             "restart" => Effect::Restart,
             "stop-clients" => Effect::StopClients,
@@ -323,31 +325,36 @@ impl AutomatedStep {
         &self,
         values: &Values,
     ) -> Result<Vec<(MemberSelector, Name, MemberAction)>, String> {
-        let acts = self.lines.iter().map(|line| {
-            let mut args: Vec<String> = line.iter().map(|word| filled(word, values)).collect();
-            let mut pick = MemberSelector::Named;
-            for (prefix, meant) in MemberSelector::PREFIXES {
+        let actions = self.lines.iter().map(|line| {
+            let mut args: Vec<String> = line
+                .iter()
+                .map(|word| substitute_parameters(word, values))
+                .collect();
+            let mut selector = MemberSelector::Named;
+            for (prefix, prefix_selector) in MemberSelector::PREFIXES {
                 if let Some(member) = args.get(1).and_then(|word| word.strip_prefix(prefix)) {
-                    (pick, args[1]) = (meant, member.to_owned());
+                    (selector, args[1]) = (prefix_selector, member.to_owned());
                 }
             }
-            let (member, mut act) = act(args.clone())?;
-            if let MemberAction::Instead(texts) = &mut act {
+            let (member, mut action) = parse_action(args.clone())?;
+            if let MemberAction::RunOneOff(texts) = &mut action {
                 // A value is never a symbol of the plan.
-                for (text, (word, written)) in texts.iter_mut().zip(args.iter().zip(line).skip(2)) {
-                    if word != written {
+                for (text, (word, template_word)) in
+                    texts.iter_mut().zip(args.iter().zip(line).skip(2))
+                {
+                    if word != template_word {
                         *text = Text::literal(word);
                     }
                 }
             }
-            Ok((pick, member, act))
+            Ok((selector, member, action))
         });
-        acts.collect()
+        actions.collect()
     }
 }
 
 /// In one pass, because a value may itself look like `<name>`.
-fn filled(word: &str, values: &Values) -> String {
+fn substitute_parameters(word: &str, values: &Values) -> String {
     let mut parts = word.split('<');
     let mut out = parts.next().unwrap_or_default().to_owned();
     for part in parts {

@@ -32,20 +32,24 @@ pub enum Body {
 #[derive(Debug)]
 pub struct Tree {
     node: Node,
-    print: fn(&Node) -> Template<Text>,
+    renderer: fn(&Node) -> Template<Text>,
     placeholders: OnceLock<BTreeSet<Symbol>>,
-    printed: OnceLock<Template<Text>>,
+    render_cache: OnceLock<Template<Text>>,
 }
 
 impl Body {
     /// A YAML tree whose strings may carry tokens.
     pub fn yaml(node: Node) -> Self {
-        Self::Yaml(Tree::new(node, |node| Template::yaml(node, 0, Text::open)))
+        Self::Yaml(Tree::new(node, |node| {
+            Template::yaml(node, 0, Text::decode_if_templated)
+        }))
     }
 
     /// A JSON tree whose strings may carry tokens.
     pub fn json(node: Node) -> Self {
-        Self::Json(Tree::new(node, |node| Template::json(node, Text::open)))
+        Self::Json(Tree::new(node, |node| {
+            Template::json(node, Text::decode_if_templated)
+        }))
     }
 
     /// Whether it has holes. A file without holes is the same for every member.
@@ -78,19 +82,19 @@ impl Body {
             }
             Self::Verbatim(text) => out.push_str(text),
             Self::Yaml(tree) | Self::Json(tree) => {
-                tree.printed().fill(out, |text| text.resolve(fill));
+                tree.prerendered_text().fill(out, |text| text.resolve(fill));
             }
         }
     }
 }
 
 impl Tree {
-    fn new(node: Node, print: fn(&Node) -> Template<Text>) -> Arc<Self> {
+    fn new(node: Node, renderer: fn(&Node) -> Template<Text>) -> Arc<Self> {
         Arc::new(Self {
             node,
-            print,
+            renderer,
             placeholders: OnceLock::new(),
-            printed: OnceLock::new(),
+            render_cache: OnceLock::new(),
         })
     }
 
@@ -105,7 +109,8 @@ impl Tree {
     }
 
     /// Its text except for the strings with holes: all members read the rest, which is printed once.
-    fn printed(&self) -> &Template<Text> {
-        self.printed.get_or_init(|| (self.print)(&self.node))
+    fn prerendered_text(&self) -> &Template<Text> {
+        self.render_cache
+            .get_or_init(|| (self.renderer)(&self.node))
     }
 }

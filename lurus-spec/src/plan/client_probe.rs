@@ -19,5 +19,5 @@ impl ClientProbe {
     /// The series of the results, with the labels `component` and `probe`.
     pub(crate) const SERIES: &'static str = "client_probe_success";
     /// The series in which a host reports whether it has a virtual IP, with the label `address`.
-    pub(crate) const HOLDS: &'static str = "virtual_ip_held";
+    pub(crate) const VIRTUAL_IP_SERIES: &'static str = "virtual_ip_held";
 }

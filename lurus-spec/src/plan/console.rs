@@ -8,5 +8,5 @@ pub struct Console {
     /// The client and its arguments, to which operators can add their own. It takes its password from the member's environment.
     pub command: Vec<Text>,
     /// A command that succeeds in a member that accepts writes; `None` if all do.
-    pub writable: Option<Vec<Text>>,
+    pub writable_check: Option<Vec<Text>>,
 }

@@ -70,7 +70,7 @@ pub(crate) struct FileMount {
 
 impl FileMount {
     /// `@secret:NAME@` in a template stands for the secret that `.env` calls `NAME`.
-    pub(crate) const MARK: &'static str = "@secret:";
+    pub(crate) const SECRET_MARKER: &'static str = "@secret:";
 
     /// The name of the generated file or folder for this path. Those, and the keys of a ConfigMap, allow less than a container's paths.
     pub(crate) fn stored_name(path: &AbsPath) -> String {
@@ -132,7 +132,7 @@ impl Container {
 
     /// The size limit of one of a workload's scratch directories.
     pub(crate) fn scratch_size(&self, workload: &Workload, path: &AbsPath) -> Size {
-        let own = self.scratch_sizes.get(path).copied();
-        own.unwrap_or_else(|| workload.scratch_share())
+        let explicit_size = self.scratch_sizes.get(path).copied();
+        explicit_size.unwrap_or_else(|| workload.scratch_share())
     }
 }

@@ -52,7 +52,7 @@ pub struct MembershipContract {
     pub settle: BTreeMap<Name, Vec<Text>>,
     /// Succeeds in a member whose group can take new members. If it fails in all of them while at most half of the members
     /// run, `status` and `rollout` name `recover`, and `rollout` starts no empty member. It exits with 75 if it cannot tell.
-    pub has_quorum: Option<Vec<Text>>,
+    pub quorum_check: Option<Vec<Text>>,
     /// What follows `cargo xtask run CLUSTER` once a majority is lost for good: the verb and the subject of a procedure
     /// from [`Details::automate`](super::Details::automate). [`Membership::NAME`] stands for a surviving member.
     pub recover: Option<String>,
@@ -86,7 +86,7 @@ impl MembershipContract {
     }
 
     /// The order that takes this member out of the group.
-    pub fn removal_of(&self, member: &Name) -> Option<MemberCommand> {
+    pub fn removal_command(&self, member: &Name) -> Option<MemberCommand> {
         let mut order = self.remove.clone()?;
         for word in order
             .command
@@ -110,7 +110,7 @@ impl MembershipContract {
                     "the others have its data; it has to leave their member list, as `rollout` arranges on hosts",
                     "其他成员拥有它的数据；必须把它移出成员列表，主机上的 `rollout` 会这样做",
                 ),
-                most: None,
+                limit: None,
             },
         })
     }
@@ -135,5 +135,5 @@ pub struct JoinMethod {
     /// Its command for the first start.
     pub first: Vec<Text>,
     /// What that prints once the member has joined.
-    pub until: String,
+    pub joined_marker: String,
 }

@@ -39,29 +39,29 @@ pub enum Cost {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Steps {
     /// The same steps in words, for doing them by hand.
-    pub says: Words,
+    pub description: Words,
     /// A command for one running member, before anything else, as a shell reads it.
     pub first: Option<String>,
     /// Whether a rolling restart follows, primary last.
-    pub renews: bool,
+    pub needs_restart: bool,
     /// A command for one running member at the end.
-    pub last: Option<String>,
+    pub post_command: Option<String>,
 }
 
 impl Steps {
     /// A rolling restart, primary last.
-    pub fn renewed(description: Words) -> Self {
+    pub fn rolling_restart(description: Words) -> Self {
         Self {
-            says: description,
+            description,
             first: None,
-            renews: true,
-            last: None,
+            needs_restart: true,
+            post_command: None,
         }
     }
 }
 
 /// After the key of a [`KeyCost`]: the cost of removing a part of that key while no other part is added. `apply.sh` cannot tell, and ignores it.
-pub const ONLY_REMOVED: &str = " (only removed)";
+pub const REMOVAL_SUFFIX: &str = " (only removed)";
 
 /// The cost of changing one part of a YAML file, if it differs from the cost of the whole file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,7 +77,7 @@ pub struct KeyCost {
 impl Cost {
     /// A reload by this signal, such as `HUP`, to the first process. A shell sends it, because many images have no
     /// `kill` program. Images without a shell need their own way. In a pod, an init process drops the signal: a workload with one
-    /// needs `Lowering::kill`.
+    /// needs `Lowering::kill_command`.
     pub fn signal(signal: &str) -> Cost {
         Cost::Reload(format!("sh -c 'kill -{signal} 1'"))
     }
@@ -90,7 +90,7 @@ impl fmt::Display for Cost {
             Cost::Reload(how) => write!(f, "reload: {how}"),
             Cost::Restart => f.write_str("restart"),
             Cost::Recreate => f.write_str("recreate the container"),
-            Cost::Steps(steps) => write!(f, "procedure: {}", steps.says),
+            Cost::Steps(steps) => write!(f, "procedure: {}", steps.description),
             Cost::Procedure(steps) => write!(f, "procedure: {steps}"),
             Cost::DataDanger(what) => write!(f, "danger to data: {what}"),
         }
@@ -108,7 +108,7 @@ mod tests {
             Cost::Reload("kill -HUP 1".into()),
             Cost::Restart,
             Cost::Recreate,
-            Cost::Steps(Steps::renewed("one by one".into())),
+            Cost::Steps(Steps::rolling_restart("one by one".into())),
             Cost::Procedure("standbys first".into()),
             Cost::DataDanger("the volume is emptied".into()),
         ];

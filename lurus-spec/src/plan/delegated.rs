@@ -6,9 +6,9 @@ use crate::literal::Name;
 
 /// The work of applications and edges that a platform takes over.
 #[derive(Clone, Debug)]
-pub(crate) struct Delegated {
+pub(crate) struct PlatformDelegation {
     /// The applications whose instances have no names of their own there.
-    pub(crate) interchangeable: BTreeSet<Name>,
+    pub(crate) interchangeable_apps: BTreeSet<Name>,
     /// The certificates that it orders by ACME.
     pub(crate) certificates: BTreeSet<Name>,
     /// The certificates that an edge of the description still orders itself.

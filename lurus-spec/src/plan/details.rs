@@ -19,7 +19,7 @@ pub struct Details {
     /// Those of all components, sorted by name.
     pub(crate) workloads: Vec<Workload>,
     /// For each name that is none of theirs, where it was first used, and a workload that is thrown away.
-    pub(crate) unknown: BTreeMap<Name, (Origin, Workload)>,
+    pub(crate) unknown_workloads: BTreeMap<Name, (Origin, Workload)>,
     pub(crate) automations: BTreeMap<Name, Vec<Automation>>,
     pub(crate) probes: Vec<ClientProbe>,
     pub(crate) temporary_logins: BTreeMap<SecretName, TemporaryLogin>,
@@ -34,7 +34,7 @@ impl Details {
         self.facts.push(fact);
     }
 
-    pub(crate) fn about(&mut self, subject: impl fmt::Display, kind: Kind) -> Writer<'_> {
+    pub(crate) fn fact_writer(&mut self, subject: impl fmt::Display, kind: Kind) -> Writer<'_> {
         Writer::new(&mut self.facts, subject, kind)
     }
 
@@ -138,11 +138,14 @@ impl Details {
         {
             return workload;
         }
-        let unknown = self.unknown.entry(name.clone()).or_insert_with(|| {
-            let resources = Resources::memory(Size::mib(0), origin.clone());
-            let image = checked("unknown:0.0.0");
-            (origin, Workload::new(name, name, image, resources))
-        });
+        let unknown = self
+            .unknown_workloads
+            .entry(name.clone())
+            .or_insert_with(|| {
+                let resources = Resources::memory(Size::mib(0), origin.clone());
+                let image = checked("unknown:0.0.0");
+                (origin, Workload::new(name, name, image, resources))
+            });
         &mut unknown.1
     }
 }

@@ -24,7 +24,7 @@ pub struct Edge {
     /// The names, in the order of the description.
     pub names: Vec<ServedName>,
     /// How many servers are tried for one request.
-    pub tries: u32,
+    pub max_attempts: u32,
     /// How long in-flight requests may continue after a stop.
     pub drain: Duration,
     /// How long browsers must use only HTTPS for these names; `None` if no such header is sent.
@@ -72,7 +72,7 @@ pub struct ServedName {
     /// The name.
     pub name: DomainName,
     /// Whether it also matches every subdomain.
-    pub below: bool,
+    pub includes_subdomains: bool,
     /// Its certificate: the name of the files that the operator provides.
     pub certificate: Name,
     /// Where its requests go, by path.

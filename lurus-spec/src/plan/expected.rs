@@ -26,7 +26,7 @@ pub fn expected_patterns(expect: &str, names: &[String]) -> Vec<String> {
         .lines()
         .filter(|line| !line.trim().is_empty() && line.trim() != "…")
     {
-        *counts.entry(pattern(line, names)).or_default() += 1;
+        *counts.entry(line_pattern(line, names)).or_default() += 1;
     }
     let patterns = counts.into_iter();
     patterns
@@ -35,12 +35,12 @@ pub fn expected_patterns(expect: &str, names: &[String]) -> Vec<String> {
 }
 
 /// An extended regular expression for a line, in which `…` is any text.
-fn pattern(line: &str, names: &[String]) -> String {
+fn line_pattern(line: &str, names: &[String]) -> String {
     let mut line = line.split_whitespace().collect::<Vec<_>>().join(" ");
     // A sign that no program prints.
-    const NAME: char = '\u{1}';
+    const NAME_SENTINEL: char = '\u{1}';
     for name in names {
-        line = line.replace(name.as_str(), &NAME.to_string());
+        line = line.replace(name.as_str(), &NAME_SENTINEL.to_string());
     }
     // A program may add columns to a table.
     if line.ends_with('|') {
@@ -49,7 +49,7 @@ fn pattern(line: &str, names: &[String]) -> String {
     let mut out = String::new();
     for c in line.chars() {
         match c {
-            NAME => out += ANY_NAME,
+            NAME_SENTINEL => out += ANY_NAME,
             '…' => out += ".*",
             '\\' | '.' | '[' | ']' | '{' | '}' | '(' | ')' | '*' | '+' | '?' | '^' | '$' | '|' => {
                 out.push('\\');

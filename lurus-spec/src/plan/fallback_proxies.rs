@@ -10,7 +10,7 @@ pub(crate) struct FallbackProxies(pub(crate) BTreeMap<(Name, String), Vec<Name>>
 
 impl FallbackProxies {
     /// A group, and then those that stand in for it at a port.
-    pub(crate) fn with<'a>(
+    pub(crate) fn group_and_fallbacks<'a>(
         &'a self,
         group: &'a Name,
         port: &str,

@@ -1,7 +1,7 @@
 //! The request headers by which a client can claim an address, a host, a scheme or a path.
 
 /// An edge sets these itself.
-pub(crate) const REPLACED: [&str; 4] = [
+pub(crate) const REPLACED_HEADERS: [&str; 4] = [
     "X-Forwarded-For",
     "X-Forwarded-Host",
     "X-Forwarded-Proto",
@@ -9,7 +9,7 @@ pub(crate) const REPLACED: [&str; 4] = [
 ];
 
 /// CDNs and load balancers set these, so an edge passes them on from its trusted proxies.
-pub(crate) const OF_PROXIES: [&str; 13] = [
+pub(crate) const PROXY_HEADERS: [&str; 13] = [
     "CF-Connecting-IP",
     "CF-Connecting-IPv6",
     "CF-Pseudo-IPv4",
@@ -26,7 +26,7 @@ pub(crate) const OF_PROXIES: [&str; 13] = [
 ];
 
 /// Frameworks believe these, and common CDNs pass on what their visitors wrote. So an edge takes them from nobody.
-pub(crate) const DROPPED: [&str; 28] = [
+pub(crate) const DROPPED_HEADERS: [&str; 28] = [
     "Client-IP",
     "Forwarded",
     "Forwarded-For",
@@ -59,14 +59,17 @@ pub(crate) const DROPPED: [&str; 28] = [
 ];
 
 /// All of them with `_` for one or more `-`, which CGI, WSGI and Rack may read as the same header.
-pub(crate) fn with_underscores() -> Vec<String> {
-    let all = REPLACED.into_iter().chain(OF_PROXIES).chain(DROPPED);
+pub(crate) fn underscore_variants() -> Vec<String> {
+    let all = REPLACED_HEADERS
+        .into_iter()
+        .chain(PROXY_HEADERS)
+        .chain(DROPPED_HEADERS);
     let each = all.flat_map(|name| {
         let mut words = name.split('-');
         let first = Vec::from_iter(words.next().map(str::to_owned));
-        let spellings = words.fold(first, |begun, word| {
+        let spellings = words.fold(first, |prefixes, word| {
             let both = |start: &String| [format!("{start}-{word}"), format!("{start}_{word}")];
-            begun.iter().flat_map(both).collect()
+            prefixes.iter().flat_map(both).collect()
         });
         spellings.into_iter().skip(1)
     });

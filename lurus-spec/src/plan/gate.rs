@@ -11,7 +11,7 @@ use crate::plan::{Instruction, MemberAction, Plan, Procedure, ProcedureKind};
 /// that still have their old files, so it cannot rely on a new script.
 ///
 /// If a component declares no gate, every step of its checks that has only commands and an expected output is a gate. All but the
-/// first of them are [`only_settled`](Gate::only_settled).
+/// first of them are [`only_after_rollout`](Gate::only_after_rollout).
 ///
 /// ```
 /// use lurus_spec::name;
@@ -28,9 +28,9 @@ pub struct Gate {
     /// What the output proves, as a rollout says it while it waits: `one server is the leader`.
     pub claim: String,
     /// Whether it holds only once every member runs with the new settings.
-    pub only_settled: bool,
+    pub only_after_rollout: bool,
     /// The expected output while some members run an older image, if that differs.
-    pub among_older: Option<String>,
+    pub mixed_version_output: Option<String>,
 }
 
 impl Gate {
@@ -38,22 +38,22 @@ impl Gate {
     pub fn new(claim: impl Into<String>) -> Self {
         Self {
             claim: claim.into(),
-            only_settled: false,
-            among_older: None,
+            only_after_rollout: false,
+            mixed_version_output: None,
         }
     }
 
     /// The gate is skipped until every member runs with the new settings.
     #[must_use]
-    pub fn only_settled(mut self) -> Self {
-        self.only_settled = true;
+    pub fn only_after_rollout(mut self) -> Self {
+        self.only_after_rollout = true;
         self
     }
 
     /// The gate expects this output while some members run an older image.
     #[must_use]
-    pub fn among_older(mut self, output: impl Into<String>) -> Self {
-        self.among_older = Some(output.into());
+    pub fn mixed_version_output(mut self, output: impl Into<String>) -> Self {
+        self.mixed_version_output = Some(output.into());
         self
     }
 }
@@ -78,10 +78,10 @@ impl Instruction {
     }
 
     /// The expected output, if a program can run the step and compare it.
-    fn comparable(&self) -> Option<&str> {
-        let mut acts = self.actions.iter();
-        let runs =
-            acts.all(|(_, act)| matches!(act, MemberAction::Run(_) | MemberAction::OnHost(_)));
+    fn comparable_output(&self) -> Option<&str> {
+        let mut actions = self.actions.iter();
+        let runs = actions
+            .all(|(_, action)| matches!(action, MemberAction::Run(_) | MemberAction::OnHost(_)));
         self.expect.as_deref().filter(|_| runs)
     }
 }
@@ -100,7 +100,7 @@ fn gates(procedures: &[Procedure]) -> Vec<GatedStep<'_>> {
     let gated = gated.filter_map(|(at, (check, step, expect))| {
         let gate = match declares {
             true => step.gate.clone()?,
-            false => implied(check, at == 0),
+            false => implicit_gate(check, at == 0),
         };
         Some(GatedStep {
             actions: &step.actions,
@@ -118,16 +118,16 @@ fn comparable_steps(
     let checks = checks.filter(|procedure| procedure.kind == ProcedureKind::Check);
     checks.flat_map(|check| {
         let steps = check.steps.iter();
-        steps.filter_map(move |step| Some((check, step, step.comparable()?)))
+        steps.filter_map(move |step| Some((check, step, step.comparable_output()?)))
     })
 }
 
 /// The gate of a component that declares none. Only users' components come here.
-fn implied(check: &Procedure, is_first: bool) -> Gate {
+fn implicit_gate(check: &Procedure, is_first: bool) -> Gate {
     Gate {
         claim: check.title.to_string(),
-        only_settled: !is_first,
-        among_older: None,
+        only_after_rollout: !is_first,
+        mixed_version_output: None,
     }
 }
 
@@ -147,7 +147,7 @@ mod tests {
 
     #[test]
     fn only_declared_steps_are_gates_wherever_they_stand() {
-        let (early, late) = (Gate::new("a").only_settled(), Gate::new("c"));
+        let (early, late) = (Gate::new("a").only_after_rollout(), Gate::new("c"));
         let check = check(vec![
             step("a 0 |").gate(early.clone()),
             step("b"),
@@ -163,7 +163,7 @@ mod tests {
         let check = check(vec![log, step("| a | 0 |"), step("b")]);
         let found: Vec<_> = gates(&check).into_iter().map(|step| step.gate).collect();
         let first = Gate::new("It is up");
-        let second = Gate::new("It is up").only_settled();
+        let second = Gate::new("It is up").only_after_rollout();
         assert_eq!(found, [first, second]);
     }
 }

@@ -6,7 +6,7 @@ use crate::report::Origin;
 /// Additions to a [`ServedName`](super::ServedName).
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ServedDetails {
-    pub(crate) denied: Vec<DeniedPath>,
+    pub(crate) denied_paths: Vec<DeniedPath>,
     /// Where its routes for assets were described.
     pub(crate) assets: Vec<Origin>,
     /// The settings that an edge of the platform would ignore, by their options.

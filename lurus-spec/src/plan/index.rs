@@ -15,7 +15,7 @@ pub struct Index<'a> {
     pub(crate) inventory: &'a Inventory,
     fallback_proxies: &'a FallbackProxies,
     members: BTreeMap<&'a Name, (&'a Workload, &'a Member)>,
-    of_hosts: BTreeMap<&'a Name, &'a Member>,
+    host_service_members: BTreeMap<&'a Name, &'a Member>,
     by_host: BTreeMap<&'a Name, BTreeMap<&'a HostName, Vec<&'a Member>>>,
 }
 
@@ -33,7 +33,7 @@ impl<'a> Index<'a> {
             inventory: &plan.inventory,
             fallback_proxies: &plan.fallback_proxies,
             members,
-            of_hosts: of_hosts.map(|member| (&member.name, member)).collect(),
+            host_service_members: of_hosts.map(|member| (&member.name, member)).collect(),
             by_host: colocated,
         }
     }
@@ -41,7 +41,7 @@ impl<'a> Index<'a> {
     /// The member with this name, of a workload or of a host service.
     pub fn find_member(&self, name: &Name) -> Option<&'a Member> {
         let of_workload = self.member(name).map(|(_, member)| member);
-        of_workload.or_else(|| self.of_hosts.get(name).copied())
+        of_workload.or_else(|| self.host_service_members.get(name).copied())
     }
 
     /// The public address of a host, if it has one.
@@ -68,8 +68,13 @@ impl<'a> Index<'a> {
     }
 
     /// The members that clients on a host reach at a port of a workload: its own, or else those of one that stands in for it.
-    pub(crate) fn serving(&self, workload: &Name, port: &str, host: &HostName) -> &[&'a Member] {
-        let mut all = self.fallback_proxies.with(workload, port);
+    pub(crate) fn serving_members(
+        &self,
+        workload: &Name,
+        port: &str,
+        host: &HostName,
+    ) -> &[&'a Member] {
+        let mut all = self.fallback_proxies.group_and_fallbacks(workload, port);
         let found = all.find(|group| self.member_on_host(group, host).is_some());
         found.map_or(&[], |group| self.members_on(group, host))
     }

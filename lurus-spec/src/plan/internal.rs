@@ -10,22 +10,22 @@ use crate::literal::Name;
 /// They share one field of a [`Workload`](super::Workload), because a private field would forbid `Workload { command, ..base }` in other crates.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct Internal {
+pub struct WorkloadInternals {
     /// The file in each member to which it logs requests: `NAME.log`, which is rotated to `NAME-….log`. Each line has its time in
     /// ISO 8601 and UTC.
     pub access_log: Option<String>,
     /// How its recovered server is found.
-    pub past_server: Option<RecoveryServer>,
+    pub recovery_server: Option<RecoveryServer>,
     /// What it is asked before other groups of its store are removed.
     pub removal_guard: Option<RemovalGuard>,
     /// Its values that follow from the inventory.
-    pub derived: Vec<DerivedValue>,
+    pub derived_values: Vec<DerivedValue>,
     /// Whether its members copy each other's files, which depend on the processor architecture.
     pub needs_one_architecture: bool,
     /// The percentage of its host's disk that a member's volume takes; 0 if that has a fixed size.
     pub(crate) disk_percent: u64,
     /// A command that prints the active alerts as JSON: `data.alerts`, each with `state`, `labels` and `annotations`.
-    pub firing: Option<Vec<Text>>,
+    pub active_alerts_command: Option<Vec<Text>>,
     /// The command of `cargo xtask queries`.
     pub queries: Option<Vec<Text>>,
     /// The workload and the port through which clients reach it, if that is a proxy.

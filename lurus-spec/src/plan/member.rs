@@ -19,7 +19,7 @@ pub struct Member {
     pub address: Ip,
     /// Whether it belongs to its host. Such a member never moves; where other members can, it is on its host's own
     /// network, at the address here.
-    pub of_host: bool,
+    pub is_host_bound: bool,
     /// Whether others must use an address that contains a dot.
     pub full_name: bool,
     /// Its ports.
@@ -46,7 +46,7 @@ pub struct MemberPort {
     /// The number.
     pub port: Port,
     /// Whether it listens for datagrams (UDP) besides connections (TCP).
-    pub datagrams: bool,
+    pub has_udp: bool,
     /// Where the number was set, or the member's place when it is a default.
     pub origin: Origin,
 }

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use crate::literal::Name;
 
-/// Its commands run in any voting member. Their words may have symbols, and [`MemberCommand::FOUND`](super::MemberCommand::FOUND) for an ID.
+/// Its commands run in any voting member. Their words may have symbols, and [`MemberCommand::LOOKUP_PLACEHOLDER`](super::MemberCommand::LOOKUP_PLACEHOLDER) for an ID.
 #[derive(Clone, Debug)]
 pub struct MemberList {
     /// Prints the list. It fails without a quorum.
     pub list: Vec<String>,
     /// Reads that.
-    pub read: fn(&str) -> Vec<ListedMember>,
+    pub parse: fn(&str) -> Vec<ListedMember>,
     /// Takes a member off the list.
     pub remove: Vec<String>,
     /// Gives a learner its vote. It fails until the learner has caught up.
@@ -18,7 +18,7 @@ pub struct MemberList {
     /// The command of a member's first start, with [`Self::PEERS`].
     pub first_start: Vec<String>,
     /// What that prints once the member has joined.
-    pub joined: &'static str,
+    pub joined_marker: &'static str,
     /// By described member.
     pub entries: BTreeMap<Name, Entry>,
 }
@@ -34,7 +34,7 @@ pub struct Entry {
     /// Adds it without a vote, so that a member that never starts costs no quorum.
     pub admit: Vec<String>,
     /// Gives an entry its address.
-    pub readdress: Vec<String>,
+    pub update_address: Vec<String>,
     /// A pattern for its line of the list while it is a learner, with the ID as the first group.
     pub line: String,
     /// Its name and address.
@@ -51,5 +51,5 @@ pub struct ListedMember {
     /// Without ports.
     pub addresses: Vec<String>,
     /// Whether it counts for the quorum.
-    pub votes: bool,
+    pub is_voter: bool,
 }

@@ -32,7 +32,7 @@ impl Migration {
 
 impl Workload {
     /// Whether its members change only after the migration of this workload: its own, or that of one with the same image.
-    pub fn awaits(&self, migrating: &Workload) -> bool {
+    pub fn awaits_migration_of(&self, migrating: &Workload) -> bool {
         migrating.migration.is_some() && self.image == migrating.image
     }
 }
@@ -54,16 +54,16 @@ impl Plan {
     }
 
     /// The components that start before this one, directly or not.
-    pub(crate) fn needs_of(&self, component: &Name) -> BTreeSet<Name> {
-        needs_of(&self.order, component)
+    pub(crate) fn dependencies_of(&self, component: &Name) -> BTreeSet<Name> {
+        transitive_dependencies(&self.order, component)
     }
 
     /// The workloads that have to be ready for a migration: all that its workload needs, as far as they start before those that await it.
-    pub fn before_migration(&self, migrating: &Workload) -> Vec<&Workload> {
-        let needs = needs_of(&self.order, &migrating.component);
+    pub fn migration_prerequisites(&self, migrating: &Workload) -> Vec<&Workload> {
+        let needs = transitive_dependencies(&self.order, &migrating.component);
         let mut by_component = BTreeMap::<_, Vec<_>>::new();
         for workload in &self.workloads {
-            if needs.contains(&workload.component) || workload.awaits(migrating) {
+            if needs.contains(&workload.component) || workload.awaits_migration_of(migrating) {
                 by_component
                     .entry(&workload.component)
                     .or_default()
@@ -74,13 +74,13 @@ impl Plan {
         let started = steps.filter_map(|step| by_component.remove(&step.component));
         let earlier = started
             .flatten()
-            .take_while(|workload| !workload.awaits(migrating));
+            .take_while(|workload| !workload.awaits_migration_of(migrating));
         earlier.collect()
     }
 
     /// The stores that may know why a migration has failed, each with the command that asks a member.
     pub fn migration_diagnoses(&self, migrating: &Workload) -> Vec<(&Workload, &[Text])> {
-        let stores = self.before_migration(migrating).into_iter();
+        let stores = self.migration_prerequisites(migrating).into_iter();
         stores
             .filter_map(|store| Some((store, store.migration_diagnosis.as_deref()?)))
             .collect()
@@ -89,20 +89,23 @@ impl Plan {
 
 /// Makes each component start after the migrating ones that have its image. If a migrating one needs it, it starts after the other
 /// needs of that one instead, so that the migration can run before both.
-pub(crate) fn after_migrations(steps: &mut [StartStep], workloads: &[Workload]) {
+pub(crate) fn order_after_migrations(steps: &mut [StartStep], workloads: &[Workload]) {
     for migrating in workloads
         .iter()
         .filter(|workload| workload.migration.is_some())
     {
-        let needs = needs_of(steps, &migrating.component);
-        let waiting = workloads.iter().filter(|other| other.awaits(migrating));
+        let needs = transitive_dependencies(steps, &migrating.component);
+        let waiting = workloads
+            .iter()
+            .filter(|other| other.awaits_migration_of(migrating));
         for component in waiting.map(|other| &other.component) {
             let earlier = match needs.contains(component) {
                 true => needs.clone(),
                 false => BTreeSet::from([migrating.component.clone()]),
             };
             for first in earlier {
-                let is_cycle = first == *component || needs_of(steps, &first).contains(component);
+                let is_cycle = first == *component
+                    || transitive_dependencies(steps, &first).contains(component);
                 let step = steps.iter_mut().find(|step| step.component == *component);
                 if let Some(step) = step.filter(|step| !is_cycle && !step.after.contains(&first)) {
                     step.after.push(first);
@@ -114,12 +117,12 @@ pub(crate) fn after_migrations(steps: &mut [StartStep], workloads: &[Workload]) 
 }
 
 /// Everything that starts before a component, directly or not.
-pub(super) fn needs_of(steps: &[StartStep], component: &Name) -> BTreeSet<Name> {
+pub(super) fn transitive_dependencies(steps: &[StartStep], component: &Name) -> BTreeSet<Name> {
     let mut found = BTreeSet::new();
     let mut open = vec![component];
     while let Some(next) = open.pop() {
-        let own = steps.iter().filter(|step| step.component == *next);
-        let needs = own.flat_map(|step| &step.after);
+        let component_steps = steps.iter().filter(|step| step.component == *next);
+        let needs = component_steps.flat_map(|step| &step.after);
         open.extend(needs.filter(|need| found.insert((*need).clone())));
     }
     found

@@ -131,7 +131,7 @@ pub use console::Console;
 pub use container::*;
 pub use contract::{JoinMethod, Membership, MembershipContract, Transfer};
 pub use cost::{Cost, KeyCost, Steps};
-pub(crate) use delegated::Delegated;
+pub(crate) use delegated::PlatformDelegation;
 pub use details::Details;
 pub use draining::Draining;
 pub use drift_check::DriftCheck;
@@ -143,13 +143,13 @@ pub use host_service::{FloatingIp, HostFile, HostService, KernelSetting};
 pub(crate) use http::{Acme, DeniedPath, ServedDetails};
 pub use index::Index;
 pub use internal::Issuer;
-pub(crate) use internal::{DerivedValue, Internal};
+pub(crate) use internal::{DerivedValue, WorkloadInternals};
 pub use member::{Member, MemberPort};
-pub(crate) use migration::after_migrations;
+pub(crate) use migration::order_after_migrations;
 pub use migration::{Migration, MigrationGuard};
 pub use operation::{Instruction, MemberAction, Procedure, ProcedureKind};
 pub use order::StartStep;
-pub(crate) use order::{after_volume_owners, order};
+pub(crate) use order::{order, order_after_volume_owners};
 pub use platform::Platform;
 pub use platform_service::PlatformService;
 pub use provided_files::{Content, ProvidedFiles};
@@ -159,7 +159,7 @@ pub use rotation::{Rotation, RotationStep};
 pub(crate) use runbook::quote_for_runbook;
 pub use runbook::runbook;
 pub use schedule::{CronField, Schedule, TaskRuns};
-pub(crate) use schedule::{EXIT_STATUS, task_metrics_dir};
+pub(crate) use schedule::{EXIT_STATUS_SERIES, task_metrics_dir};
 pub(crate) use schedule::{UTC, similar_time_zone, time_zones};
 pub use scrape::{Scrape, ScrapeSubject};
 pub use stored_peers::StoredPeers;
@@ -171,7 +171,7 @@ pub use workload::{
     Ask, Build, ConfigDir, ConfigFile, CpuFeatures, Health, HostDir, HostPath, Kind, Probe,
     Resources, SharedVolume, Stop, Volume, Workload,
 };
-pub(crate) use workload::{LOG_FILE, LOG_FILES, MAX_OPEN_FILES};
+pub(crate) use workload::{MAX_LOG_FILE_SIZE, MAX_LOG_FILES, MAX_OPEN_FILES};
 
 /// Everything that a target needs to write a cluster's files.
 #[derive(Clone, Debug)]
@@ -185,10 +185,10 @@ pub struct Plan {
     /// Networks and hosts.
     pub inventory: Inventory,
     /// The size of each host's journal, if members log to it.
-    pub journal: Option<Size>,
+    pub journal_size: Option<Size>,
     /// The storage class from which a platform takes volumes, if the description names one.
     pub storage_class: Option<Name>,
-    pub(crate) delegated: Delegated,
+    pub(crate) delegated: PlatformDelegation,
     pub(crate) fallback_proxies: FallbackProxies,
     /// The network from which each member gets its own address; `None` if members use the addresses of their hosts.
     /// With own addresses, ports of different members never conflict.
@@ -203,11 +203,11 @@ pub struct Plan {
     /// Workloads, sorted by name.
     pub workloads: Vec<Workload>,
     /// The declaration of each group. Each workload matches the declaration of its group.
-    pub declared: BTreeMap<Name, DeclaredGroup>,
+    pub declared_groups: BTreeMap<Name, DeclaredGroup>,
     /// Programs of the hosts themselves, sorted by the names of their members.
     pub host_services: Vec<HostService>,
     /// Addresses that move between hosts, sorted. They are listed even if the platform moves them.
-    pub floating: Vec<FloatingIp>,
+    pub floating_ips: Vec<FloatingIp>,
     /// Connections between workloads, sorted.
     pub flows: Vec<Flow>,
     /// Connections from outside the cluster, sorted.
@@ -223,7 +223,7 @@ pub struct Plan {
     /// Secrets, sorted by name.
     pub secrets: Vec<Secret>,
     /// Logins to private registries. Their passwords are among the secrets.
-    pub logins: Vec<RegistryLogin>,
+    pub registry_logins: Vec<RegistryLogin>,
     /// The settings of each component, for `diff` and the runbook.
     pub settings: BTreeMap<Name, Vec<SettingRecord>>,
     /// Settings that the target does not support, and components that the description omits there, sorted by the
@@ -240,18 +240,18 @@ pub struct Plan {
     /// The operating procedures of each component, with the addresses of this plan.
     pub operations: BTreeMap<Name, Vec<Procedure>>,
     /// How to detect drift in each running component.
-    pub comparisons: BTreeMap<Name, Vec<DriftCheck>>,
+    pub drift_checks: BTreeMap<Name, Vec<DriftCheck>>,
     /// The components whose own metrics have [`DriftCheck::SERIES`], so that their hosts need not ask them.
     pub drift_exporters: BTreeSet<Name>,
     /// How secrets of a running cluster are rotated. Whatever reads a secret that is not here is
     /// recreated with the new one.
     pub rotations: BTreeMap<SecretName, Rotation>,
     /// How far each component that can serve TLS does so.
-    pub encrypted: BTreeMap<Name, EncryptionState>,
+    pub encryption_states: BTreeMap<Name, EncryptionState>,
     /// Components that are not deployed because the platform provides their function.
     pub platform_provided: BTreeMap<Name, PlatformService>,
     /// What each component needs in order to serve.
-    pub conditions: Vec<Condition>,
+    pub survival_conditions: Vec<Condition>,
     /// The secrets that operators have to keep outside the cluster.
     pub data_secrets: DataSecrets,
     /// The login that clients can use while a password is rotated.
@@ -263,7 +263,7 @@ pub struct Plan {
     /// What hosts try every 30 seconds, and when `status` asks.
     pub(crate) probes: Vec<ClientProbe>,
     /// By the names of the edges.
-    pub(crate) served: BTreeMap<DomainName, ServedDetails>,
+    pub(crate) served_details: BTreeMap<DomainName, ServedDetails>,
     /// The guarantees that only their components know.
     pub(crate) facts: Vec<Fact>,
     pub(crate) client_routes: Vec<ClientRoute>,
@@ -277,7 +277,9 @@ impl Plan {
     /// The procedures that commands run, each with its component.
     pub fn automations(&self) -> impl Iterator<Item = (&Name, &Automation)> {
         let all = self.automations.iter();
-        all.flat_map(|(component, own)| own.iter().map(move |one| (component, one)))
+        all.flat_map(|(component, component_items)| {
+            component_items.iter().map(move |one| (component, one))
+        })
     }
 
     /// Whether the cluster obtains the certificate with this name itself.
@@ -318,7 +320,7 @@ impl Plan {
         });
         let mut ports: BTreeSet<&PortName> = open.map(|opening| &opening.port).collect();
         if !ports.is_empty()
-            && !workload.every_address
+            && !workload.binds_all_addresses
             && !symbols.any(|symbol| matches!(symbol, Symbol::IfPublic(..)))
         {
             ports.clear();
@@ -328,7 +330,7 @@ impl Plan {
 
     /// How far a component serves TLS.
     pub fn encryption(&self, component: &Name) -> Encryption {
-        let encrypted = self.encrypted.get(component);
+        let encrypted = self.encryption_states.get(component);
         encrypted.map_or(Encryption::Off, |encrypted| encrypted.state)
     }
 
@@ -386,7 +388,7 @@ pub struct DeclaredGroup {
     /// Members with the host and the memory limit of each, by name.
     pub members: BTreeMap<Name, (HostName, Size)>,
     /// How many members, in any combination, may be down at once while the component still serves.
-    pub spare: usize,
+    pub tolerated_failures: usize,
     /// Where its component was described.
     pub origin: Origin,
 }
@@ -404,7 +406,7 @@ pub struct Secret {
     /// The form that its value must have; `None` if any will do.
     pub form: Option<KeyFormat>,
     /// True if data stores the value at the first start, and keeps it when the secret changes.
-    pub in_data: bool,
+    pub is_stored_in_data: bool,
     /// The component that declares it, or the cluster.
     pub owner: Name,
     /// Where it was declared.
@@ -423,14 +425,14 @@ pub struct ClientAccess {
 }
 
 /// Each of these things once, in order.
-pub(crate) fn sorted<T: Ord>(things: impl IntoIterator<Item = T>) -> Vec<T> {
-    BTreeSet::from_iter(things).into_iter().collect()
+pub(crate) fn sorted_unique<T: Ord>(items: impl IntoIterator<Item = T>) -> Vec<T> {
+    BTreeSet::from_iter(items).into_iter().collect()
 }
 
 /// Those of `wanted` that are not among `present`.
 ///
 /// Lists of members and hosts mostly have the order of the inventory, and then one pass shows that none is missing, without sorting.
-pub(crate) fn missing<T: Ord>(
+pub(crate) fn missing_from<T: Ord>(
     wanted: impl Iterator<Item = T> + Clone,
     present: impl Iterator<Item = T> + Clone,
 ) -> BTreeSet<T> {
@@ -464,7 +466,7 @@ mod tests {
             ("abd", "abc", "d"),
             ("dbca", "bc", "ad"),
         ] {
-            let found = missing(wanted.chars(), present.chars());
+            let found = missing_from(wanted.chars(), present.chars());
             assert_eq!(String::from_iter(found), expected, "{wanted} of {present}");
         }
     }

@@ -42,7 +42,7 @@ pub struct Procedure {
     /// Its heading: `The primary is lost`.
     pub title: Words,
     /// What happens automatically, how long it takes, and what is at risk; full sentences.
-    pub explains: Words,
+    pub explanation: Words,
     /// The steps, in order; empty if there is nothing to do.
     pub steps: Vec<Instruction>,
 }
@@ -97,14 +97,14 @@ impl ProcedureKind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Instruction {
     /// The instruction, as a sentence. It ends with a colon if a command follows.
-    pub says: Words,
+    pub description: Words,
     /// The actions and their members, in order. The reader replaces words in capitals, such as `MEMBER_ID`.
     pub actions: Vec<(Name, MemberAction)>,
     /// The expected output as the program prints it, with `…` for omitted text.
     pub expect: Option<String>,
     /// What a program in the foreground prints before somebody interrupts it; `None` if it exits by
     /// itself.
-    pub until: Option<String>,
+    pub stop_marker: Option<String>,
     /// Set if a rollout waits for the expected output.
     pub gate: Option<Gate>,
 }
@@ -126,7 +126,7 @@ pub enum MemberAction {
     /// Stops it and starts it again.
     Restart,
     /// Runs a task again, and waits for it to finish.
-    Repeat,
+    Rerun,
     /// Shows when a task with a schedule ran last and with which result, and when it runs next.
     LastRun,
     /// Suspends the schedule of a task.
@@ -135,22 +135,26 @@ pub enum MemberAction {
     Resume,
     /// Abandons a task's runs on a host that is down, if they block the next runs. Only a platform
     /// that moves tasks has such runs.
-    GiveUp,
+    AbandonRuns,
     /// Deletes the volumes of a stopped member, with all data in them.
-    Erase,
+    EraseVolumes,
     /// Deletes what the platform remembers of the elections of its group, all of whose members are stopped. Only a platform
     /// that stores elections can.
-    Forget,
+    ClearElectionState,
     /// Runs a stopped member with another command, in the foreground, until it is interrupted.
-    Instead(Vec<Text>),
+    RunOneOff(Vec<Text>),
     /// Forwards a port of it to the operator's own machine, until the command is interrupted. On
     /// `local`, the port is there already.
-    Visit(PortName),
+    PortForward(PortName),
 }
 
 impl Procedure {
     /// A procedure without steps. Its identifier is made of the English title, until [`Procedure::id`] gives it another.
-    pub fn new(kind: ProcedureKind, title: impl Into<Words>, explains: impl Into<Words>) -> Self {
+    pub fn new(
+        kind: ProcedureKind,
+        title: impl Into<Words>,
+        explanation: impl Into<Words>,
+    ) -> Self {
         let title = title.into();
         let words = title.to_string().to_lowercase();
         let words = words.split(|character: char| !character.is_alphanumeric());
@@ -159,7 +163,7 @@ impl Procedure {
             kind,
             id: words.join("-"),
             title,
-            explains: explains.into(),
+            explanation: explanation.into(),
             steps: Vec::new(),
         }
     }
@@ -188,26 +192,26 @@ impl Instruction {
     /// An instruction without a command.
     pub fn text_only(description: impl Into<Words>) -> Self {
         Self {
-            says: description.into(),
+            description: description.into(),
             actions: Vec::new(),
             expect: None,
-            until: None,
+            stop_marker: None,
             gate: None,
         }
     }
 
     /// A command in one member.
     pub fn run<T: Into<String>>(
-        says: impl Into<Words>,
+        summary: impl Into<Words>,
         member: &Name,
         command: impl IntoIterator<Item = T>,
     ) -> Self {
-        Self::text_only(says).and_run(member, command)
+        Self::text_only(summary).and_run(member, command)
     }
 
     /// Something else that is done to one member.
-    pub fn act(says: impl Into<Words>, member: &Name, act: MemberAction) -> Self {
-        Self::text_only(says).and(member, act)
+    pub fn act(summary: impl Into<Words>, member: &Name, action: MemberAction) -> Self {
+        Self::text_only(summary).and_action(member, action)
     }
 
     /// Shows the log of a member that has exited.
@@ -222,7 +226,7 @@ impl Instruction {
         Self::act(description, member, MemberAction::Start)
     }
 
-    pub(crate) fn stop_for_work(member: &Name) -> Self {
+    pub(crate) fn stop_for_maintenance(member: &Name) -> Self {
         let description = Words::new(
             "Stop it and wait until it has stopped:",
             "停止它，并等待其结束：",
@@ -230,7 +234,7 @@ impl Instruction {
         Self::act(description, member, MemberAction::Stop)
     }
 
-    pub(crate) fn start_after_work(member: &Name) -> Self {
+    pub(crate) fn start_after_maintenance(member: &Name) -> Self {
         let description = Words::new(
             "Start it again after the maintenance:",
             "维护完成后启动它：",
@@ -239,7 +243,7 @@ impl Instruction {
     }
 
     /// Opens a tunnel from the operator's own machine to a member's web interface.
-    pub(crate) fn visit(member: &Name, port: impl Into<PortName>, number: u16) -> Self {
+    pub(crate) fn port_forward(member: &Name, port: impl Into<PortName>, number: u16) -> Self {
         let description = Words::new(
             format!(
                 "While this command runs, the web interface is at <http://127.0.0.1:{number}> on \
@@ -249,7 +253,7 @@ impl Instruction {
                 "以下命令运行期间，可在本机通过 <http://127.0.0.1:{number}> 打开其页面，按 Ctrl-C 结束："
             ),
         );
-        Self::act(description, member, MemberAction::Visit(port.into()))
+        Self::act(description, member, MemberAction::PortForward(port.into()))
     }
 
     /// The step with one more command in a member.
@@ -260,13 +264,13 @@ impl Instruction {
         command: impl IntoIterator<Item = T>,
     ) -> Self {
         let args = command.into_iter().map(Into::into);
-        self.and(member, MemberAction::Run(args.collect()))
+        self.and_action(member, MemberAction::Run(args.collect()))
     }
 
     /// The step with something more that is done to a member.
     #[must_use]
-    pub fn and(mut self, member: &Name, act: MemberAction) -> Self {
-        self.actions.push((member.clone(), act));
+    pub fn and_action(mut self, member: &Name, action: MemberAction) -> Self {
+        self.actions.push((member.clone(), action));
         self
     }
 
@@ -280,7 +284,7 @@ impl Instruction {
     /// The step with the text after which somebody interrupts its program in the foreground.
     #[must_use]
     pub fn until(mut self, text: impl Into<String>) -> Self {
-        self.until = Some(text.into());
+        self.stop_marker = Some(text.into());
         self
     }
 }

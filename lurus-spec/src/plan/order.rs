@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Workload;
-use super::migration::needs_of;
+use super::migration::transitive_dependencies;
 use crate::literal::Name;
 
 /// A component in the start order.
@@ -23,10 +23,10 @@ pub struct StartStep {
 
 /// Makes each component start after the owners of the volumes that it shares, unless they need it: where volumes are claimed, one
 /// exists only once its owner does.
-pub(crate) fn after_volume_owners(steps: &mut [StartStep], workloads: &[Workload]) {
+pub(crate) fn order_after_volume_owners(steps: &mut [StartStep], workloads: &[Workload]) {
     let sharing = workloads
         .iter()
-        .filter(|own| !own.shared_volumes.is_empty());
+        .filter(|workload| !workload.shared_volumes.is_empty());
     for sharing in sharing {
         let component = &sharing.component;
         let owners = workloads.iter().filter(|owner| {
@@ -34,7 +34,7 @@ pub(crate) fn after_volume_owners(steps: &mut [StartStep], workloads: &[Workload
             owner.component != *component && shared.any(|volume| volume.group == owner.name)
         });
         for owner in owners.map(|owner| &owner.component) {
-            let is_cycle = needs_of(steps, owner).contains(component);
+            let is_cycle = transitive_dependencies(steps, owner).contains(component);
             let step = steps.iter_mut().find(|step| step.component == *component);
             if let Some(step) = step.filter(|step| !is_cycle && !step.after.contains(owner)) {
                 step.after.push(owner.clone());

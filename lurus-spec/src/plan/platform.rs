@@ -14,7 +14,7 @@ pub trait Platform: fmt::Debug + Sync {
     /// Whether every cluster is generated for it, not only those that request it with [`Cluster::target`].
     ///
     /// [`Cluster::target`]: crate::component::Cluster::target
-    fn is_for_all(&self) -> bool {
+    fn is_always_generated(&self) -> bool {
         true
     }
 
@@ -51,15 +51,15 @@ pub trait Platform: fmt::Debug + Sync {
     fn features(&self) -> &'static [TargetFeature];
 
     /// Whether it has a feature that a setting may need.
-    fn has(&self, ability: TargetFeature) -> bool {
-        match ability {
+    fn has(&self, feature: TargetFeature) -> bool {
+        match feature {
             TargetFeature::Placement => !self.moves_members(),
             TargetFeature::Networks => !self.has_member_network(),
             TargetFeature::Hosts
             | TargetFeature::Callers
             | TargetFeature::Operators
             | TargetFeature::Stacks
-            | TargetFeature::Liveness => self.features().contains(&ability),
+            | TargetFeature::Liveness => self.features().contains(&feature),
         }
     }
 

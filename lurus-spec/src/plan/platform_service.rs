@@ -23,7 +23,7 @@ pub enum PlatformService {
 
 impl PlatformService {
     /// The function as a phrase that follows "the platform" in a sentence.
-    pub fn says(self) -> Words {
+    pub fn description(self) -> Words {
         match self {
             Self::VirtualAddress => Words::new(
                 "routes users to a healthy host",

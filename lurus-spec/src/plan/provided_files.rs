@@ -40,7 +40,7 @@ impl Content {
     pub const KEY: &str = "tls.key";
     /// The series in which a host reports when each certificate that it was given expires, in
     /// seconds since 1970. Its label `certificate` has the name of the certificate.
-    pub const EXPIRY: &str = "certificate_expiry_timestamp_seconds";
+    pub const EXPIRY_SERIES: &str = "certificate_expiry_timestamp_seconds";
 
     /// The files, each by its name.
     pub fn files(&self) -> &'static [&'static str] {

@@ -10,5 +10,5 @@ pub struct RecoveryServer {
     /// Succeeds if this member is a better place for it than the primary.
     pub placement_check: Vec<Text>,
     /// Runs the command that follows as its client.
-    pub enter: Vec<Text>,
+    pub client_wrapper: Vec<Text>,
 }

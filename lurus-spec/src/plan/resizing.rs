@@ -20,7 +20,7 @@ pub struct MemberSteps {
     pub steps: Words,
     /// How many members may take them in one change, and what more would do and what to do instead; `None` if any number
     /// may.
-    pub most: Option<(ResizeLimit, Words)>,
+    pub limit: Option<(ResizeLimit, Words)>,
 }
 
 /// How many members may come or go in one change.

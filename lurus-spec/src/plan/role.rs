@@ -18,11 +18,11 @@ pub struct Role {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RoleHolder {
     /// The member that the description names holds it.
-    By(Name),
+    Fixed(Name),
     /// The member with this lock of its group's [`Election`] holds it, and stores its address in the lock.
     Lock(String),
     /// Every member that follows the lock holder holds it, and marks itself with this word.
-    Following(&'static str),
+    Followers(&'static str),
     /// Every serving member holds it.
     All,
 }
@@ -37,7 +37,7 @@ pub struct Election {
     /// Names of other records that members share.
     pub records: Vec<String>,
     /// Further labels of a member, which tell members of one scope apart: keys and values.
-    pub marks: Vec<(&'static str, String)>,
+    pub labels: Vec<(&'static str, String)>,
 }
 
 /// The platform's settings for members that elect a leader in its store.
@@ -46,11 +46,11 @@ pub struct Elections {
     /// The platform's name in the configuration of programs.
     pub store: &'static str,
     /// The cluster's part of the store.
-    pub space: String,
+    pub namespace: String,
     /// The key of the label with [`Election::scope`].
-    pub scope_mark: String,
+    pub scope_label: String,
     /// The key of the label with the member's role.
-    pub role_mark: String,
+    pub role_label: String,
     /// Labels on everything in the cluster: keys and values.
-    pub marks: Vec<(&'static str, String)>,
+    pub labels: Vec<(&'static str, String)>,
 }

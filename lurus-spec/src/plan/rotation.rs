@@ -16,7 +16,7 @@ pub struct Rotation {
     /// The secret.
     pub secret: SecretName,
     /// What clients notice and for how long, in whole sentences: `Both passwords work until every client has the new one.`
-    pub explains: Words,
+    pub explanation: Words,
     /// The steps, in order. Empty if the secret cannot change while there is data; `explains` then says what to do.
     pub steps: Vec<RotationStep>,
 }
@@ -29,7 +29,7 @@ pub enum RotationStep {
     /// done it, or had done it before.
     Exec {
         /// What it does: `Let every member accept both passwords`.
-        says: Words,
+        description: Words,
         /// The members. One that does not run is an error: nobody knows which value it has.
         members: Vec<Name>,
         /// The command, word by word, without a shell.
@@ -39,7 +39,7 @@ pub enum RotationStep {
     /// previous one is ready.
     Recreate {
         /// What it does: `Give the new password to the members`.
-        says: Words,
+        description: Words,
         /// The members.
         members: Vec<Name>,
     },

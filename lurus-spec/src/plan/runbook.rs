@@ -39,7 +39,7 @@ use serde::Serialize;
 use crate::literal::Name;
 use crate::localization::Words;
 use crate::plan::automation::{AutomatedStep, Automation};
-use crate::plan::runbook_line::{act, named, tokenize};
+use crate::plan::runbook_line::{parse_action, parse_name, tokenize};
 use crate::plan::{Gate, Instruction, MemberAction, Procedure, ProcedureKind};
 use crate::template::render;
 
@@ -70,10 +70,10 @@ mod tests;
 #[track_caller]
 pub fn runbook(english: &str, chinese: &str, data: &impl Serialize) -> Vec<Procedure> {
     #[cfg(test)]
-    tests::note(english, chinese, data);
+    tests::record_template(english, chinese, data);
     let english = render("runbook.md.hbs", english, data);
     let chinese = render("runbook.zh.md.hbs", chinese, data);
-    match read(&english, &chinese) {
+    match parse_procedures(&english, &chinese) {
         Ok(procedures) => procedures,
         Err(error) => panic!("a runbook: {error}"),
     }
@@ -94,7 +94,7 @@ impl Procedure {
 /// What commands run of a runbook.
 #[track_caller]
 pub(super) fn automations(english: &str, data: &impl Serialize) -> Vec<Automation> {
-    match sections(&render("runbook.md.hbs", english, data)) {
+    match parse_sections(&render("runbook.md.hbs", english, data)) {
         Ok(all) => all
             .into_iter()
             .flat_map(|procedure| procedure.automations)
@@ -104,8 +104,8 @@ pub(super) fn automations(english: &str, data: &impl Serialize) -> Vec<Automatio
 }
 
 /// The procedures of a runbook that has its values.
-fn read(english: &str, chinese: &str) -> Result<Vec<Procedure>, String> {
-    let (english, chinese) = (sections(english)?, sections(chinese)?);
+fn parse_procedures(english: &str, chinese: &str) -> Result<Vec<Procedure>, String> {
+    let (english, chinese) = (parse_sections(english)?, parse_sections(chinese)?);
     let heads = |sections: &[Section]| -> Vec<String> {
         let sections = sections.iter();
         let heads = sections.map(|item| format!("{} with {} steps", item.head, item.steps.len()));
@@ -116,7 +116,7 @@ fn read(english: &str, chinese: &str) -> Result<Vec<Procedure>, String> {
         return Err(format!("the languages differ: {item:?} and {translated:?}"));
     }
     let both = english.into_iter().zip(chinese);
-    both.map(|(english, chinese)| english.procedure(chinese))
+    both.map(|(english, chinese)| english.into_procedure(chinese))
         .collect()
 }
 
@@ -126,7 +126,7 @@ struct Section {
     /// The kind and the identifier.
     head: String,
     title: String,
-    explains: String,
+    explanation: String,
     steps: Vec<Step>,
     automations: Vec<Automation>,
 }
@@ -137,15 +137,15 @@ struct Step {
     text: String,
     actions: Vec<(Name, MemberAction)>,
     output: Option<String>,
-    until: Option<String>,
+    stop_marker: Option<String>,
     gate: Option<Gate>,
 }
 
-fn sections(text: &str) -> Result<Vec<Section>, String> {
+fn parse_sections(text: &str) -> Result<Vec<Section>, String> {
     let mut sections: Vec<Section> = Vec::new();
     let mut lines = text.lines();
     // Whether the next line belongs to the same paragraph.
-    let mut goes_on = false;
+    let mut is_continuation = false;
     while let Some(line) = lines.next() {
         if let Some(heading) = line.strip_prefix("## ") {
             let heading = heading.split_once(": ");
@@ -155,11 +155,11 @@ fn sections(text: &str) -> Result<Vec<Section>, String> {
                 title: title.to_owned(),
                 ..Section::default()
             });
-            goes_on = false;
+            is_continuation = false;
             continue;
         }
         if line.is_empty() {
-            goes_on = false;
+            is_continuation = false;
             continue;
         }
         let section = sections.last_mut();
@@ -167,31 +167,32 @@ fn sections(text: &str) -> Result<Vec<Section>, String> {
         if let Some(block) = line.strip_prefix("```") {
             let text: Vec<&str> = lines.by_ref().take_while(|line| *line != "```").collect();
             let text = text.join("\n");
-            section.block(block, text)?;
-            goes_on = false;
+            section.add_block(block, text)?;
+            is_continuation = false;
             continue;
         }
-        if !goes_on && !section.explains.is_empty() {
+        if !is_continuation && !section.explanation.is_empty() {
             section.steps.push(Step::default());
         }
         let steps = section.steps.last_mut().map(|step| &mut step.text);
-        let paragraph = steps.unwrap_or(&mut section.explains);
+        let paragraph = steps.unwrap_or(&mut section.explanation);
         // Chinese has no spaces between sentences.
-        if goes_on && !paragraph.ends_with(|last| last >= '\u{3000}') {
+        if is_continuation && !paragraph.ends_with(|last| last >= '\u{3000}') {
             paragraph.push(' ');
         }
         *paragraph += line;
-        goes_on = true;
+        is_continuation = true;
     }
     Ok(sections)
 }
 
 impl Section {
     /// Takes a block for its last command, its last step, or both.
-    fn block(&mut self, head: &str, text: String) -> Result<(), String> {
+    fn add_block(&mut self, head: &str, text: String) -> Result<(), String> {
         if head == "command" {
             let id = self.head.split_once(' ').map_or("", |(_, id)| id);
-            self.automations.push(Automation::declared(id, &text)?);
+            self.automations
+                .push(Automation::parse_declaration(id, &text)?);
             return Ok(());
         }
         if matches!(head, "auto id" | "auto until" | "auto formerly") {
@@ -203,23 +204,25 @@ impl Section {
             let text = text.trim().to_owned();
             match head {
                 "auto id" => step.id = text,
-                "auto until" => step.until = Some(text),
-                _ => step.formerly = Some(text),
+                "auto until" => step.stop_marker = Some(text),
+                _ => step.legacy_title = Some(text),
             }
             return Ok(());
         }
         let manual = self.steps.last_mut();
         let manual = manual.ok_or_else(|| format!("{text}: it belongs to no step"));
         let only_automated = head.strip_prefix("auto ");
-        let Some(step) = AutomatedStep::read(only_automated.unwrap_or(head), &text) else {
-            return manual?.block(head, text);
+        let Some(step) = AutomatedStep::parse_block(only_automated.unwrap_or(head), &text) else {
+            return manual?.add_block(head, text);
         };
         // A partial may also be used by a procedure without a command.
         let command = self.automations.last_mut();
         let shown = command.as_deref().map(Automation::placeholders);
-        let acts = step.actions(&shown.unwrap_or_default())?.into_iter();
+        let actions = step.actions(&shown.unwrap_or_default())?.into_iter();
         if only_automated.is_none() {
-            manual?.actions = acts.map(|(_, member, act)| (member, act)).collect();
+            manual?.actions = actions
+                .map(|(_, member, action)| (member, action))
+                .collect();
         }
         if let Some(command) = command {
             command.steps.push(step);
@@ -227,46 +230,46 @@ impl Section {
         Ok(())
     }
 
-    fn procedure(self, chinese: Self) -> Result<Procedure, String> {
+    fn into_procedure(self, chinese: Self) -> Result<Procedure, String> {
         let (kind, id) = self.head.split_once(' ').unwrap_or((&self.head, ""));
         let mut kinds = ProcedureKind::ALL.into_iter();
         let kind = kinds.find(|known| known.as_str() == kind);
         let kind = kind.ok_or_else(|| format!("{}: there is no such kind", self.head))?;
         let title = Words::new(self.title, chinese.title);
-        let explains = Words::new(self.explains, chinese.explains);
-        let procedure = Procedure::new(kind, title, explains).id(id);
+        let explanation = Words::new(self.explanation, chinese.explanation);
+        let procedure = Procedure::new(kind, title, explanation).id(id);
         let mut steps = self.steps.into_iter().zip(chinese.steps);
         steps.try_fold(procedure, |procedure, (english, chinese)| {
-            Ok(procedure.step(english.instruction(chinese.text)?))
+            Ok(procedure.step(english.into_instruction(chinese.text)?))
         })
     }
 }
 
 impl Step {
     /// Takes a block, of which `head` follows the opening fence.
-    fn block(&mut self, head: &str, text: String) -> Result<(), String> {
+    fn add_block(&mut self, head: &str, text: String) -> Result<(), String> {
         match head.split_once(": ").unwrap_or((head, "")) {
             ("", "") => {
-                let acts = tokenize(&text).into_iter().map(act);
-                self.actions = acts.collect::<Result<_, _>>()?;
+                let actions = tokenize(&text).into_iter().map(parse_action);
+                self.actions = actions.collect::<Result<_, _>>()?;
             }
             ("output", "") => self.output = Some(text),
-            ("until", "") => self.until = Some(text),
+            ("until", "") => self.stop_marker = Some(text),
             (kind @ ("output gate" | "output settled-gate"), claim) if !claim.is_empty() => {
                 let mut gate = Gate::new(claim);
-                gate.only_settled = kind == "output settled-gate";
+                gate.only_after_rollout = kind == "output settled-gate";
                 (self.output, self.gate) = (Some(text), Some(gate));
             }
             ("older", "") => {
                 let gate = self.gate.as_mut().ok_or("an `older` block needs a gate")?;
-                gate.among_older = Some(text);
+                gate.mixed_version_output = Some(text);
             }
             _ => return Err(format!("a block cannot be `{head}`")),
         }
         Ok(())
     }
 
-    fn instruction(self, chinese: String) -> Result<Instruction, String> {
+    fn into_instruction(self, chinese: String) -> Result<Instruction, String> {
         let shared = self.text.strip_prefix('[');
         if let Some(shared) = shared.and_then(|text| text.strip_suffix(']')) {
             return shared_step(shared);
@@ -274,7 +277,7 @@ impl Step {
         let mut step = Instruction::text_only(Words::new(self.text, chinese));
         step.actions = self.actions;
         step.expect = self.output;
-        step.until = self.until;
+        step.stop_marker = self.stop_marker;
         step.gate = self.gate;
         Ok(step)
     }
@@ -285,15 +288,15 @@ fn shared_step(text: &str) -> Result<Instruction, String> {
     let error = || format!("there is no step [{text}]");
     let words: Vec<&str> = text.split(' ').collect();
     let member = words.get(1).ok_or_else(error)?;
-    let member = named(member)?;
+    let member = parse_name(member)?;
     match words[..] {
         ["start", _] => Ok(Instruction::start(&member)),
         ["read-log", _] => Ok(Instruction::show_exit_log(&member)),
-        ["stop-for-work", _] => Ok(Instruction::stop_for_work(&member)),
-        ["start-after-work", _] => Ok(Instruction::start_after_work(&member)),
+        ["stop-for-work", _] => Ok(Instruction::stop_for_maintenance(&member)),
+        ["start-after-work", _] => Ok(Instruction::start_after_maintenance(&member)),
         ["visit", _, port, number] => {
             let number = number.parse().map_err(|_| error())?;
-            Ok(Instruction::visit(&member, port.to_owned(), number))
+            Ok(Instruction::port_forward(&member, port.to_owned(), number))
         }
         _ => Err(error()),
     }

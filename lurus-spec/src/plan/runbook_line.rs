@@ -5,39 +5,39 @@ use std::mem::take;
 use crate::literal::Name;
 use crate::plan::{MemberAction, Text};
 
-pub(super) fn named(member: &str) -> Result<Name, String> {
+pub(super) fn parse_name(member: &str) -> Result<Name, String> {
     let name = member.parse();
     name.map_err(|_| format!("`{member}` is no member"))
 }
 
 /// What a line of a block says.
-pub(crate) fn act(line: Vec<String>) -> Result<(Name, MemberAction), String> {
+pub(crate) fn parse_action(line: Vec<String>) -> Result<(Name, MemberAction), String> {
     let display = line.join(" ");
     let mut args = line.into_iter();
     let (Some(verb), Some(member)) = (args.next(), args.next()) else {
         return Err(format!("`{display}` names no member"));
     };
-    let member = named(&member)?;
+    let member = parse_name(&member)?;
     let rest: Vec<String> = args.collect();
-    let act = match (verb.as_str(), rest.as_slice()) {
+    let action = match (verb.as_str(), rest.as_slice()) {
         ("run", [_, ..]) => MemberAction::Run(rest),
         ("on-host", [_, ..]) => MemberAction::OnHost(rest),
-        ("instead", [_, ..]) => MemberAction::Instead(rest.into_iter().map(Text::from).collect()),
-        ("visit", [port]) => MemberAction::Visit(port.clone().into()),
+        ("instead", [_, ..]) => MemberAction::RunOneOff(rest.into_iter().map(Text::from).collect()),
+        ("visit", [port]) => MemberAction::PortForward(port.clone().into()),
         ("logs", []) => MemberAction::Logs,
         ("stop", []) => MemberAction::Stop,
         ("start", []) => MemberAction::Start,
         ("restart", []) => MemberAction::Restart,
-        ("repeat", []) => MemberAction::Repeat,
+        ("repeat", []) => MemberAction::Rerun,
         ("last-run", []) => MemberAction::LastRun,
         ("pause", []) => MemberAction::Pause,
         ("resume", []) => MemberAction::Resume,
-        ("give-up", []) => MemberAction::GiveUp,
-        ("erase", []) => MemberAction::Erase,
-        ("forget", []) => MemberAction::Forget,
+        ("give-up", []) => MemberAction::AbandonRuns,
+        ("erase", []) => MemberAction::EraseVolumes,
+        ("forget", []) => MemberAction::ClearElectionState,
         _ => return Err(format!("`{display}` is no act")),
     };
-    Ok((member, act))
+    Ok((member, action))
 }
 
 /// The words of each line. Quotes keep spaces, line breaks and the other kind of quotes.

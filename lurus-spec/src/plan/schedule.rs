@@ -25,7 +25,7 @@ use crate::report::nearest;
 /// Bad: `3am`, `every 7m` (does not divide an hour), `0 3 30 2 *` (never), `0 3 1 * 1` (`cron` takes either day).
 ///
 /// Without a time zone, the time is UTC. In a zone with daylight saving time, one hour of the night is skipped on one
-/// day of the year and repeated on another. A task in that hour is skipped, and may run twice: see [`Schedule::gap`].
+/// day of the year and repeated on another. A task in that hour is skipped, and may run twice: see [`Schedule::missed_run_gap`].
 ///
 /// Exists because each target has its own schedule notation, and an invalid time would be noticed only when the task
 /// does not run.
@@ -55,9 +55,9 @@ pub struct Schedule {
     /// Days of the week: 0 is Sunday.
     pub weekdays: CronField,
     zone: &'static str,
-    shortest: Duration,
+    shortest_pause: Duration,
     timeout: Duration,
-    gap: Option<Duration>,
+    missed_run_gap: Option<Duration>,
 }
 
 /// The runs of a task that has a schedule.
@@ -81,7 +81,7 @@ pub enum CronField {
 }
 
 /// The folder on a host where each task writes the result of its last run as metrics: `<task>.prom`, with
-/// [`EXIT_STATUS`]. The file's time is that of the last success, or of the host's setup if the task has never
+/// [`EXIT_STATUS_SERIES`]. The file's time is that of the last success, or of the host's setup if the task has never
 /// succeeded.
 pub(crate) fn task_metrics_dir(cluster: Identity<'_>) -> AbsPath {
     checked(&format!("/var/lib/{}", cluster.project()))
@@ -89,7 +89,7 @@ pub(crate) fn task_metrics_dir(cluster: Identity<'_>) -> AbsPath {
 
 /// The series in [`task_metrics_dir`]: the exit status of the last run of the task in its label
 /// `task`, 0 for success.
-pub(crate) const EXIT_STATUS: &str = "task_exit_status";
+pub(crate) const EXIT_STATUS_SERIES: &str = "task_exit_status";
 
 /// The default time zone.
 pub(crate) const UTC: &str = "UTC";
@@ -98,10 +98,10 @@ pub(crate) const UTC: &str = "UTC";
 const ZONES: &str = include_str!("time_zones.txt");
 
 /// Time zones with the names that people write in their place: former ones, abbreviations, and cities of the same hour.
-const CITIES: &str = include_str!("cities.tsv");
+const ZONE_ALIASES: &str = include_str!("cities.tsv");
 
 /// What an author can write.
-const FORMS: &str = "write a time such as `03:00`, `sunday 03:00`, `every 15m` or the five fields \
+const SYNTAX_HELP: &str = "write a time such as `03:00`, `sunday 03:00`, `every 15m` or the five fields \
                      of `cron`, followed by a time zone unless it is UTC";
 
 /// The name of a part of a time, its range, and names for its values.
@@ -143,7 +143,7 @@ const WEEKDAY: CronFieldSpec = (
     ],
 );
 
-const MINUTES_OF_DAY: u64 = 24 * 60;
+const MINUTES_PER_DAY: u64 = 24 * 60;
 
 impl Schedule {
     /// Minute, hour, day of the month, month and day of the week, as `cron` reads them.
@@ -165,7 +165,7 @@ impl Schedule {
 
     /// The shortest time between two starts.
     pub(crate) fn shortest_pause(&self) -> Duration {
-        self.shortest
+        self.shortest_pause
     }
 
     /// The longest time between two starts.
@@ -175,8 +175,8 @@ impl Schedule {
 
     /// The time between the starts before and after one that does not take place: the clocks of the time zone go forward, and
     /// that day lacks its time. `None` if no start is missing, or if others are near enough.
-    pub(crate) fn gap(&self) -> Option<Duration> {
-        self.gap
+    pub(crate) fn missed_run_gap(&self) -> Option<Duration> {
+        self.missed_run_gap
     }
 }
 
@@ -199,7 +199,7 @@ impl FromStr for Schedule {
     type Err = LiteralError;
 
     fn from_str(text: &str) -> Result<Self, LiteralError> {
-        read(text).map_err(|why| LiteralError::not_a("a schedule", text, why))
+        parse_schedule(text).map_err(|why| LiteralError::not_a("a schedule", text, why))
     }
 }
 
@@ -225,54 +225,62 @@ impl fmt::Display for CronField {
 }
 
 impl CronField {
-    fn one(number: u8) -> Self {
+    fn single(number: u8) -> Self {
         Self::Of(BTreeSet::from([number]))
     }
 
-    fn has(&self, number: u8) -> bool {
+    fn contains(&self, number: u8) -> bool {
         match self {
             Self::Any => true,
             Self::Of(numbers) => numbers.contains(&number),
         }
     }
 
-    fn among(&self, all: RangeInclusive<u8>) -> impl Iterator<Item = u8> + '_ {
-        all.filter(|number| self.has(*number))
+    fn values_in(&self, all: RangeInclusive<u8>) -> impl Iterator<Item = u8> + '_ {
+        all.filter(|number| self.contains(*number))
     }
 }
 
-fn read(text: &str) -> Result<Schedule, String> {
+fn parse_schedule(text: &str) -> Result<Schedule, String> {
     let mut fields: Vec<&str> = text.split_whitespace().collect();
     let zone = match fields.last() {
-        Some(word) if names_zone(word) => zone(fields.pop().unwrap_or_default())?,
+        Some(word) if looks_like_zone(word) => zone(fields.pop().unwrap_or_default())?,
         Some(_) | None => UTC,
     };
     let any = || CronField::Any;
     let (minutes, hours, days, months, weekdays) = match fields[..] {
         [time] => {
-            let (hour, minute) = time_of_day(time)?;
+            let (hour, minute) = parse_time_of_day(time)?;
             (minute, hour, any(), any(), any())
         }
         ["every", span] => {
-            let (hour, minute) = every(span)?;
+            let (hour, minute) = interval_fields(span)?;
             (minute, hour, any(), any(), any())
         }
-        [time, day] if time_of_day(time).is_ok() && choice(day, &WEEKDAY).is_ok() => {
+        [time, day]
+            if parse_time_of_day(time).is_ok() && parse_cron_field(day, &WEEKDAY).is_ok() =>
+        {
             return Err(format!("the day comes first; write `{day} {time}`"));
         }
-        [time, word] if time_of_day(time).is_ok() => return Err(no_zone(word)),
+        [time, word] if parse_time_of_day(time).is_ok() => return Err(unknown_zone_message(word)),
         [weekdays, time] => {
-            let (hour, minute) = time_of_day(time)?;
-            (minute, hour, any(), any(), choice(weekdays, &WEEKDAY)?)
+            let (hour, minute) = parse_time_of_day(time)?;
+            (
+                minute,
+                hour,
+                any(),
+                any(),
+                parse_cron_field(weekdays, &WEEKDAY)?,
+            )
         }
         [minutes, hours, days, months, weekdays] => (
-            choice(minutes, &MINUTE)?,
-            choice(hours, &HOUR)?,
-            choice(days, &DAY)?,
-            choice(months, &MONTH)?,
-            choice(weekdays, &WEEKDAY)?,
+            parse_cron_field(minutes, &MINUTE)?,
+            parse_cron_field(hours, &HOUR)?,
+            parse_cron_field(days, &DAY)?,
+            parse_cron_field(months, &MONTH)?,
+            parse_cron_field(weekdays, &WEEKDAY)?,
         ),
-        _ => return Err(FORMS.to_owned()),
+        _ => return Err(SYNTAX_HELP.to_owned()),
     };
     if days != CronField::Any && weekdays != CronField::Any {
         return Err(
@@ -288,18 +296,18 @@ fn read(text: &str) -> Result<Schedule, String> {
         months,
         weekdays,
         zone,
-        shortest: Duration::secs(0),
+        shortest_pause: Duration::secs(0),
         timeout: Duration::secs(0),
-        gap: None,
+        missed_run_gap: None,
     };
-    (schedule.shortest, schedule.timeout) =
-        pauses(&schedule).ok_or("no month has that day, so it would never run")?;
-    schedule.gap = gap(&schedule);
+    (schedule.shortest_pause, schedule.timeout) =
+        pause_range(&schedule).ok_or("no month has that day, so it would never run")?;
+    schedule.missed_run_gap = compute_missed_run_gap(&schedule);
     Ok(schedule)
 }
 
 /// `Europe/Berlin`, and nothing that `cron` has: `*/5`.
-fn names_zone(word: &str) -> bool {
+fn looks_like_zone(word: &str) -> bool {
     word == UTC
         || (word.contains('/') && word.starts_with(|first: char| first.is_ascii_alphabetic()))
 }
@@ -313,7 +321,7 @@ fn zone(word: &str) -> Result<&'static str, String> {
     let mut known = time_zones();
     known
         .find(|name| *name == word)
-        .ok_or_else(|| no_zone(word))
+        .ok_or_else(|| unknown_zone_message(word))
 }
 
 /// The time zone that an unknown name certainly means: `Europe/Berlin` for `Berlin` and `Europe/Berln`, `Asia/Shanghai` for
@@ -323,7 +331,9 @@ pub(crate) fn similar_time_zone(word: &str) -> Option<&'static str> {
     let city_of = |zone: &'static str| zone.rsplit('/').next().unwrap_or(zone);
     let is_same = |other: &str| other.eq_ignore_ascii_case(city);
     let of_city = || {
-        let mut lines = CITIES.lines().filter_map(|line| line.split_once('\t'));
+        let mut lines = ZONE_ALIASES
+            .lines()
+            .filter_map(|line| line.split_once('\t'));
         let found = lines.find(|(_, cities)| cities.split(' ').any(is_same));
         found.map(|(zone, _)| zone)
     };
@@ -338,7 +348,7 @@ pub(crate) fn similar_time_zone(word: &str) -> Option<&'static str> {
     same.or_else(of_city).or_else(misspelt)
 }
 
-fn no_zone(word: &str) -> String {
+fn unknown_zone_message(word: &str) -> String {
     let word = word.escape_debug().to_string();
     let help = match similar_time_zone(&word) {
         Some(meant) => format!("write `{meant}`"),
@@ -348,22 +358,22 @@ fn no_zone(word: &str) -> String {
 }
 
 /// `03:00` as its hour and its minute.
-fn time_of_day(text: &str) -> Result<(CronField, CronField), String> {
+fn parse_time_of_day(text: &str) -> Result<(CronField, CronField), String> {
     let number = |digits: &str, max: u8| {
         let is_plain = digits.len() == 2 && digits.bytes().all(|byte| byte.is_ascii_digit());
         let number = digits.parse().ok().filter(|number| *number <= max);
-        number.filter(|_| is_plain).map(CronField::one)
+        number.filter(|_| is_plain).map(CronField::single)
     };
     text.split_once(':')
         .and_then(|(hour, minute)| Some((number(hour, 23)?, number(minute, 59)?)))
         .ok_or_else(|| {
             let longer = format!("0{text}");
-            if text.len() == 4 && time_of_day(&longer).is_ok() {
+            if text.len() == 4 && parse_time_of_day(&longer).is_ok() {
                 return format!("`{text}` is not a time of day; write `{longer}`");
             }
             let text = text.escape_debug();
             if !text.to_string().contains(|c: char| c.is_ascii_digit()) {
-                return format!("`{text}` is not a time; {FORMS}");
+                return format!("`{text}` is not a time; {SYNTAX_HELP}");
             }
             format!(
                 "`{text}` is not a time of day; write hours and minutes from `00:00` to `23:59`"
@@ -372,7 +382,7 @@ fn time_of_day(text: &str) -> Result<(CronField, CronField), String> {
 }
 
 /// The hours and minutes at this interval, starting at midnight.
-fn every(span: &str) -> Result<(CronField, CronField), String> {
+fn interval_fields(span: &str) -> Result<(CronField, CronField), String> {
     let span: Duration = span
         .parse()
         .map_err(|error: LiteralError| error.to_string())?;
@@ -382,7 +392,7 @@ fn every(span: &str) -> Result<(CronField, CronField), String> {
         CronField::Of(numbers.collect())
     };
     let divides = |step: u64, total: u64| step > 0 && total.is_multiple_of(step);
-    if !span.as_millis().is_multiple_of(60_000) || !divides(minutes, MINUTES_OF_DAY) {
+    if !span.as_millis().is_multiple_of(60_000) || !divides(minutes, MINUTES_PER_DAY) {
         Err(())
     } else if divides(minutes, 60) {
         let minutes = if minutes == 1 {
@@ -392,7 +402,7 @@ fn every(span: &str) -> Result<(CronField, CronField), String> {
         };
         Ok((CronField::Any, minutes))
     } else if minutes.is_multiple_of(60) {
-        Ok((steps(23, minutes / 60), CronField::one(0)))
+        Ok((steps(23, minutes / 60), CronField::single(0)))
     } else {
         Err(())
     }
@@ -407,7 +417,7 @@ fn every(span: &str) -> Result<(CronField, CronField), String> {
 /// One field of `cron`: `*`, `5`, `1-5`, `*/15`, `10-40/10`, several of them with commas between, and names of days and months.
 ///
 /// Not `croner`: its errors do not say what to write, and it accepts `L`, `W` and `#`, which neither scheduler does.
-fn choice(text: &str, part: &CronFieldSpec) -> Result<CronField, String> {
+fn parse_cron_field(text: &str, part: &CronFieldSpec) -> Result<CronField, String> {
     let (what, all, _) = part;
     if text == "*" {
         return Ok(CronField::Any);
@@ -417,14 +427,20 @@ fn choice(text: &str, part: &CronFieldSpec) -> Result<CronField, String> {
         let (span, step) = item.split_once('/').unwrap_or((item, "1"));
         let (first, last) = match span.split_once('-') {
             _ if span == "*" => (*all.start(), *all.end()),
-            Some((first, last)) => (number(first, part)?, number(last, part)?),
+            Some((first, last)) => (
+                parse_cron_number(first, part)?,
+                parse_cron_number(last, part)?,
+            ),
             None if item.contains('/') => {
                 return Err(format!(
                     "`{item}` has a step and no range; write `{span}-{}/{step}`",
                     all.end()
                 ));
             }
-            None => (number(span, part)?, number(span, part)?),
+            None => (
+                parse_cron_number(span, part)?,
+                parse_cron_number(span, part)?,
+            ),
         };
         let step: usize = step
             .parse()
@@ -444,14 +460,14 @@ fn choice(text: &str, part: &CronFieldSpec) -> Result<CronField, String> {
     Ok(CronField::Of(numbers))
 }
 
-fn number(text: &str, (what, all, names): &CronFieldSpec) -> Result<u8, String> {
-    let small = text.to_ascii_lowercase();
-    let named = (0_u8..)
+fn parse_cron_number(text: &str, (what, all, names): &CronFieldSpec) -> Result<u8, String> {
+    let lowercase = text.to_ascii_lowercase();
+    let by_name = (0_u8..)
         .zip(*names)
-        .find(|(_, name)| **name == small || name[..3] == small);
-    let named = named.map(|(at, _)| at + all.start());
-    let written = || text.parse().ok().filter(|number| all.contains(number));
-    named.or_else(written).ok_or_else(|| {
+        .find(|(_, name)| **name == lowercase || name[..3] == lowercase);
+    let by_name = by_name.map(|(at, _)| at + all.start());
+    let parse_numeric = || text.parse().ok().filter(|number| all.contains(number));
+    by_name.or_else(parse_numeric).ok_or_else(|| {
         let text = text.escape_debug();
         format!(
             "`{text}` is not a valid {what}; write a number from {} to {}",
@@ -463,36 +479,38 @@ fn number(text: &str, (what, all, names): &CronFieldSpec) -> Result<u8, String> 
 
 impl Schedule {
     /// The times of a day at which it starts.
-    fn times(&self) -> Vec<Time> {
+    fn start_times(&self) -> Vec<Time> {
         let time =
             |hour: u8, minute: u8| Time::constant(hour.cast_signed(), minute.cast_signed(), 0, 0);
         let of_hour = |hour| {
             self.minutes
-                .among(MINUTE.1)
+                .values_in(MINUTE.1)
                 .map(move |minute| time(hour, minute))
         };
-        self.hours.among(HOUR.1).flat_map(of_hour).collect()
+        self.hours.values_in(HOUR.1).flat_map(of_hour).collect()
     }
 
     fn starts_on(&self, day: &Date) -> bool {
-        self.months.has(day.month().cast_unsigned())
-            && self.days.has(day.day().cast_unsigned())
+        self.months.contains(day.month().cast_unsigned())
+            && self.days.contains(day.day().cast_unsigned())
             && self
                 .weekdays
-                .has(day.weekday().to_sunday_zero_offset().cast_unsigned())
+                .contains(day.weekday().to_sunday_zero_offset().cast_unsigned())
     }
 }
 
 /// The shortest and the longest time between two starts; `None` where there is none.
-fn pauses(schedule: &Schedule) -> Option<(Duration, Duration)> {
-    let times = schedule.times();
+fn pause_range(schedule: &Schedule) -> Option<(Duration, Duration)> {
+    let times = schedule.start_times();
     let (first, last) = (*times.first()?, *times.last()?);
     let of_day = times
         .array_windows()
         .map(|[one, next]| one.duration_until(*next));
-    let on = [&schedule.days, &schedule.months, &schedule.weekdays];
+    let date_fields = [&schedule.days, &schedule.months, &schedule.weekdays];
     // Nine years have two leap years, and every kind of year. Where every day is the same, two days tell as much.
-    let is_daily = on.iter().all(|on| matches!(on, CronField::Any));
+    let is_daily = date_fields
+        .iter()
+        .all(|date_fields| matches!(date_fields, CronField::Any));
     let days = successors(Some(date(2024, 1, 1)), |day| day.tomorrow().ok());
     let days = days.take(if is_daily { 2 } else { 9 * 365 });
     let days = Vec::from_iter(days.filter(|day| schedule.starts_on(day)));
@@ -507,16 +525,16 @@ fn pauses(schedule: &Schedule) -> Option<(Duration, Duration)> {
     Some((*pauses.iter().min()?, *pauses.iter().max()?))
 }
 
-/// See [`Schedule::gap`].
-fn gap(schedule: &Schedule) -> Option<Duration> {
+/// See [`Schedule::missed_run_gap`].
+fn compute_missed_run_gap(schedule: &Schedule) -> Option<Duration> {
     // From 2027 to 2054: after 28 years, dates fall on the same days of the week again.
-    const FROM: Timestamp = Timestamp::constant(1_798_761_600, 0);
-    const UNTIL: Timestamp = Timestamp::constant(2_682_374_400, 0);
+    const CYCLE_START: Timestamp = Timestamp::constant(1_798_761_600, 0);
+    const CYCLE_END: Timestamp = Timestamp::constant(2_682_374_400, 0);
     let zone = TimeZoneDatabase::bundled().get(schedule.zone).ok()?;
-    let times = schedule.times();
+    let times = schedule.start_times();
     let starts = |day: Date| times.iter().map(move |time| day.to_datetime(*time));
-    let changes = zone.following(FROM).map(|change| change.timestamp());
-    let pauses = changes.take_while(|at| *at < UNTIL).filter_map(|at| {
+    let changes = zone.following(CYCLE_START).map(|change| change.timestamp());
+    let pauses = changes.take_while(|at| *at < CYCLE_END).filter_map(|at| {
         // The local times that are skipped.
         let from = zone
             .to_offset(at - SignedDuration::from_secs(1))
@@ -620,7 +638,7 @@ mod tests {
         for (text, gap) in cases {
             let read: Schedule = text.parse().unwrap_or_else(|error| panic!("{error}"));
             let gap = gap.map(|gap| gap.parse().unwrap());
-            assert_eq!(read.gap(), gap, "{text}");
+            assert_eq!(read.missed_run_gap(), gap, "{text}");
         }
     }
 

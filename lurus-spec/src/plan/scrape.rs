@@ -17,7 +17,7 @@ pub struct Scrape {
     /// Parameters of the request.
     pub parameters: Vec<(&'static str, String)>,
     /// The member that the series describe.
-    pub about: ScrapeSubject,
+    pub subject: ScrapeSubject,
 }
 
 /// The member that series describe. Its name is their label `instance`.

@@ -19,5 +19,5 @@ pub struct StoredPeers {
     pub steps: Words,
     /// What happens when so many members move at once that the rest is no longer a majority, and what to do instead;
     /// `None` if members find each other again anyway.
-    pub at_once: Option<Words>,
+    pub majority_move: Option<Words>,
 }

@@ -7,7 +7,7 @@ pub struct TemporaryLogin {
     /// The user whose password changes.
     pub user: String,
     /// The second one.
-    pub temporary: String,
+    pub temporary_user: String,
     /// Creates it with the new password. These commands run like that of a [`Exec`](super::RotationStep::Exec).
     pub create: Vec<String>,
     /// Waits until a member has it; empty if `create` does that.

@@ -51,7 +51,7 @@ pub enum Symbol {
     /// The value of a secret: never known to the compiler, always a reference in what it writes. Use it only in variables, never in
     /// a file or a command.
     Secret(SecretName),
-    /// The value of a secret inside a URL, where some characters must be encoded; [`Text::in_urls`] detects these
+    /// The value of a secret inside a URL, where some characters must be encoded; [`Text::encode_url_secrets`] detects these
     /// places.
     SecretInUrl(SecretName),
 }
@@ -132,19 +132,19 @@ pub enum Piece {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Text(Vec<Piece>);
 
-const OPEN: char = '\u{F0001}';
-const CLOSE: char = '\u{F0002}';
+const TOKEN_START: char = '\u{F0001}';
+const TOKEN_END: char = '\u{F0002}';
 const SEPARATOR: char = '\u{F0003}';
 
 /// Whether a text contains a character that is reserved for tokens. Texts of authors must not.
 pub(crate) fn has_token_characters(text: &str) -> bool {
-    text.contains([OPEN, CLOSE, SEPARATOR])
+    text.contains([TOKEN_START, TOKEN_END, SEPARATOR])
 }
 
 /// Whether a text carries tokens, so that it has holes.
 fn has_placeholders(text: &str) -> bool {
     // Nearly all text is ASCII, which is faster to check.
-    !text.is_ascii() && text.contains(OPEN)
+    !text.is_ascii() && text.contains(TOKEN_START)
 }
 
 /// The symbols in the holes of a tree. Keys have no holes: nothing would fill them.
@@ -166,7 +166,7 @@ pub(crate) fn tree_placeholders(node: &Node) -> BTreeSet<Symbol> {
 }
 
 /// Whether what follows this text is a password or a parameter of a URL.
-fn is_read_by_url(before: &str) -> bool {
+fn is_url_secret_position(before: &str) -> bool {
     let Some((_, url)) = before.rsplit_once("://") else {
         return false;
     };
@@ -204,7 +204,7 @@ impl Text {
 
     /// The same text, with secrets in URLs encoded where needed: as a password (`scheme://user:HERE@host`) and after a
     /// `?`. Elsewhere in a path, a secret is part of an address that was provided already encoded.
-    pub(crate) fn in_urls(&self, any_text: impl Fn(&SecretName) -> bool) -> Self {
+    pub(crate) fn encode_url_secrets(&self, any_text: impl Fn(&SecretName) -> bool) -> Self {
         let mut before = String::new();
         let escaped = self.0.iter().map(|piece| match piece {
             Piece::Literal(text) => {
@@ -212,7 +212,7 @@ impl Text {
                 piece.clone()
             }
             Piece::Placeholder(Symbol::Secret(name))
-                if any_text(name) && is_read_by_url(&before) =>
+                if any_text(name) && is_url_secret_position(&before) =>
             {
                 Piece::Placeholder(Symbol::SecretInUrl(name.clone()))
             }
@@ -222,8 +222,8 @@ impl Text {
     }
 
     /// Whether it contains values of the member itself, so that two members on one host may read different texts.
-    pub(crate) fn is_of_one_member(&self) -> bool {
-        self.placeholders().any(Symbol::is_of_one_member)
+    pub(crate) fn is_member_specific(&self) -> bool {
+        self.placeholders().any(Symbol::is_member_specific)
     }
 
     /// The text with its holes as tokens, to be found again by [`Text::decode`].
@@ -248,14 +248,14 @@ impl Text {
     /// # Panics
     /// As [`Text::decode`].
     pub fn fill(text: &str, fill: impl FnMut(&Symbol) -> String) -> String {
-        Self::open(text).map_or_else(|| text.to_owned(), |open| open.resolve(fill))
+        Self::decode_if_templated(text).map_or_else(|| text.to_owned(), |open| open.resolve(fill))
     }
 
     /// The text behind a string that has holes; `None` if it has none.
     ///
     /// # Panics
     /// As [`Text::decode`].
-    pub(crate) fn open(text: &str) -> Option<Self> {
+    pub(crate) fn decode_if_templated(text: &str) -> Option<Self> {
         has_placeholders(text).then(|| Self::decode(text))
     }
 
@@ -281,9 +281,9 @@ impl Text {
     pub(crate) fn decode(text: &str) -> Self {
         let mut pieces = Vec::new();
         let mut rest = text;
-        while let Some((literal, tail)) = rest.split_once(OPEN) {
+        while let Some((literal, tail)) = rest.split_once(TOKEN_START) {
             let (token, tail) = tail
-                .split_once(CLOSE)
+                .split_once(TOKEN_END)
                 .expect("an opened token is closed: both come from Symbol::token");
             if !literal.is_empty() {
                 pieces.push(Piece::Literal(literal.to_owned()));
@@ -324,10 +324,10 @@ impl Symbol {
             Self::SecretInUrl(name) => vec!["secret-in-url", name.as_str()],
         };
         let separator = SEPARATOR.to_string();
-        format!("{OPEN}{}{CLOSE}", parts.join(&separator))
+        format!("{TOKEN_START}{}{TOKEN_END}", parts.join(&separator))
     }
 
-    fn is_of_one_member(&self) -> bool {
+    fn is_member_specific(&self) -> bool {
         match self {
             Self::OwnName
             | Self::OwnIndex
@@ -454,7 +454,7 @@ mod tests {
         let secret = Symbol::Secret("pg-password".parse().unwrap());
         let escaped = |text: &str| {
             let text = Text::from(text.replace("HERE", &secret.token()));
-            let escaped = text.in_urls(|_| true);
+            let escaped = text.encode_url_secrets(|_| true);
             let spellings: Vec<SecretEncoding> =
                 escaped.secrets().map(|(_, spelling)| spelling).collect();
             spellings
@@ -478,6 +478,6 @@ mod tests {
         assert_eq!(escaped("see https://example.com password=HERE"), [Plain]);
         // Values that Lurus makes have no character that a URL reads.
         let own = Text::from(format!("redis://:{secret}@h"));
-        assert_eq!(own.in_urls(|_| false), own);
+        assert_eq!(own.encode_url_secrets(|_| false), own);
     }
 }

@@ -14,22 +14,22 @@ pub struct Tls {
     /// The cost of a change of [`Tls::AUTHORITY`].
     pub trust: Cost,
     /// The certificate of each member; `None` for clients, which get no key.
-    pub serves: Option<ServerCertificate>,
+    pub server_certificate: Option<ServerCertificate>,
 }
 
 /// The certificate of a member that serves TLS. It has every name by which the target reaches the member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServerCertificate {
     /// The cost of replacing [`Tls::CHAIN`] and [`Tls::KEY`].
-    pub renewal: Cost,
+    pub renewal_cost: Cost,
     /// Workloads that pass connections on without terminating TLS. Clients verify their names, so
     /// the certificate has these too.
-    pub fronts: Vec<Name>,
+    pub passthrough_proxies: Vec<Name>,
     /// Further names that the program asks for.
     pub names: Vec<String>,
     /// Whether members advertise each other's addresses. Clients verify those against the host name that they first connected to,
     /// so each certificate has the host names of all members.
-    pub advertises: bool,
+    pub advertises_peers: bool,
     /// The TLS-only ports.
     pub ports: Vec<PortName>,
     /// Other ports that serve the certificate. After a renewal, these are verified as well as [`ServerCertificate::ports`].
@@ -63,30 +63,30 @@ impl Tls {
     pub fn client(trust: Cost) -> Self {
         Self {
             trust,
-            serves: None,
+            server_certificate: None,
         }
     }
 
-    /// For a program that serves no TLS, but authenticates with [`Tls::CHAIN`] and [`Tls::KEY`]. `renewal` is the cost of replacing them.
-    pub fn client_with_certificate(renewal: Cost, trust: Cost) -> Self {
+    /// For a program that serves no TLS, but authenticates with [`Tls::CHAIN`] and [`Tls::KEY`]. `renewal_cost` is the cost of replacing them.
+    pub fn client_with_certificate(renewal_cost: Cost, trust: Cost) -> Self {
         let certificate = ServerCertificate {
-            renewal,
-            fronts: Vec::new(),
+            renewal_cost,
+            passthrough_proxies: Vec::new(),
             names: Vec::new(),
             ports: Vec::new(),
             other_ports: Vec::new(),
-            advertises: false,
+            advertises_peers: false,
         };
         Self {
             trust,
-            serves: Some(certificate),
+            server_certificate: Some(certificate),
         }
     }
 
     /// Adds a port to [`ServerCertificate::other_ports`]. It changes nothing for a client.
     #[must_use]
-    pub fn also_on(mut self, port: impl Into<PortName>, handshake: Handshake) -> Self {
-        if let Some(serves) = &mut self.serves {
+    pub fn with_extra_port(mut self, port: impl Into<PortName>, handshake: Handshake) -> Self {
+        if let Some(serves) = &mut self.server_certificate {
             serves.other_ports.push((port.into(), handshake));
         }
         self
@@ -102,9 +102,9 @@ pub struct EncryptionState {
     /// The state in this plan.
     pub state: Encryption,
     /// Before the first member leaves the state below.
-    pub rising: Vec<MemberCommand>,
+    pub before_raising: Vec<MemberCommand>,
     /// Before the first member leaves the state above.
-    pub falling: Vec<MemberCommand>,
+    pub before_lowering: Vec<MemberCommand>,
     /// Before [`Encryption::Required`]: each prints a line for every client that still connects
     /// without TLS, with its address and what else is known of it. Empty if the program cannot
     /// tell.
@@ -120,7 +120,7 @@ pub struct MemberCommand {
     pub member: Name,
     /// The command, word by word, without a shell.
     pub command: Vec<String>,
-    /// For an image without a shell: finds the word that stands for [`MemberCommand::FOUND`]. If it finds none, nothing is left to do.
+    /// For an image without a shell: finds the word that stands for [`MemberCommand::LOOKUP_PLACEHOLDER`]. If it finds none, nothing is left to do.
     pub lookup: Option<OutputLookup>,
 }
 
@@ -135,7 +135,7 @@ pub struct OutputLookup {
 
 impl MemberCommand {
     /// The word of a command that its [`OutputLookup`] replaces.
-    pub const FOUND: &str = "FOUND";
+    pub const LOOKUP_PLACEHOLDER: &str = "FOUND";
 
     /// A command that needs nothing looked up.
     pub fn new<T: Into<String>>(member: &Name, command: impl IntoIterator<Item = T>) -> Self {

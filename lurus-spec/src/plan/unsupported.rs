@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::Omitted;
 use crate::report::Origin;
 
@@ -39,10 +39,10 @@ pub struct OptionUse {
 /// `` `on` of etcd, nats and redis ``
 impl fmt::Display for OptionUse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let of = listed(self.of.iter().map(|name| format!("`{name}`")));
+        let subject_list = format_list(self.of.iter().map(|name| format!("`{name}`")));
         match self.option {
-            Some(option) => write!(f, "`{option}` of {of}"),
-            None => f.write_str(&of),
+            Some(option) => write!(f, "`{option}` of {subject_list}"),
+            None => f.write_str(&subject_list),
         }
     }
 }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::{
-    Body, Container, Cost, Election, Internal, KernelSetting, KeyCost, Member, MembershipContract,
-    PortName, ProvidedFiles, Resizing, Role, SecretEncoding, StoredPeers, Symbol, TaskRuns, Text,
-    Tls,
+    Body, Container, Cost, Election, KernelSetting, KeyCost, Member, MembershipContract, PortName,
+    ProvidedFiles, Resizing, Role, SecretEncoding, StoredPeers, Symbol, TaskRuns, Text, Tls,
+    WorkloadInternals,
 };
 use crate::literal::{AbsPath, Duration, EnvName, HostName, Image, Name, Port, SecretName, Size};
 use crate::localization::Words;
@@ -37,7 +37,7 @@ pub struct Workload {
     /// User and group (`name`, `uid` or `uid:gid`) when the image's own is not wanted.
     pub user: Option<String>,
     /// The numeric user and group for targets that need numbers and forbid root. Not needed if `user` is a number.
-    pub unprivileged: Option<(u32, u32)>,
+    pub unprivileged_user: Option<(u32, u32)>,
     /// The entrypoint, if it is not the image's own; `command` holds its arguments.
     pub program: Option<&'static str>,
     /// The command; the image's own when empty.
@@ -62,7 +62,7 @@ pub struct Workload {
     /// members share those in the same way.
     pub shared_volumes: Vec<SharedVolume>,
     /// Directories of files that the operator provides.
-    pub provided: Vec<ProvidedFiles>,
+    pub provided_files: Vec<ProvidedFiles>,
     /// The certificates for TLS inside the cluster; `None` if its members do not use TLS.
     pub tls: Option<Tls>,
     /// The secret that its HTTP clients have to send as the user name of basic authentication, with an empty password.
@@ -72,17 +72,17 @@ pub struct Workload {
     /// The health check inside the member.
     pub health: Option<Health>,
     /// The network check that tells others that a member can serve.
-    pub ready: Option<Probe>,
+    pub readiness: Option<Probe>,
     /// The check that a rolling restart asks from the member's host, and that has to pass before the next member is replaced.
     pub gate: Option<Probe>,
     /// How long a new member may take to become ready; `None` if the description does not say.
     pub start_timeout: Option<Duration>,
     /// The network check that decides whether to restart a member. It must not depend on anything else. `None` if the
     /// program exits by itself when it cannot continue.
-    pub live: Option<Probe>,
+    pub liveness: Option<Probe>,
     /// How long other members need to catch up after a member is ready. The next member must not be stopped before
     /// that.
-    pub settles: Duration,
+    pub settle_time: Duration,
     /// A command that succeeds inside the primary or leader. A rolling restart replaces it last, so
     /// that there is only one failover. `None` if there is no such member.
     ///
@@ -97,7 +97,7 @@ pub struct Workload {
     pub alerts_command: Option<Vec<Text>>,
     /// A command that reads the files of a member as its program would, starts nothing, and fails if they are wrong. `None` if the
     /// program has none.
-    pub tries: Option<Vec<String>>,
+    pub config_test: Option<Vec<String>>,
     /// What has to succeed before members get a new image or new variables.
     pub migration: Option<super::Migration>,
     /// What it is asked before the migrations of its clients.
@@ -143,9 +143,9 @@ pub struct Workload {
     pub kernel: Vec<KernelSetting>,
     /// Fixed ports on which the program listens while others connect to a different port. Its members then get their
     /// own network, in which nothing else listens. Empty if each member has its own address anyway.
-    pub inside: BTreeMap<PortName, Port>,
+    pub internal_ports: BTreeMap<PortName, Port>,
     /// Whether its program listens on every address of its host, the public one included.
-    pub every_address: bool,
+    pub binds_all_addresses: bool,
     /// Ports for operators' programs outside the cluster, including those on a development machine.
     pub published: Vec<PortName>,
     /// The connections of its members, as a tree for the program's configuration files: the same texts as in `env`, by
@@ -158,7 +158,7 @@ pub struct Workload {
     pub container: Container,
     /// For its members, or for those to which it forwards requests, a command that succeeds once that member serves clients. It runs
     /// in any container with this workload's image and files, which needs `sh`. A start on `local` waits for these.
-    pub serving: BTreeMap<Name, Vec<Text>>,
+    pub serving_checks: BTreeMap<Name, Vec<Text>>,
     /// The domain names that it serves over HTTPS, each with its port.
     pub sites: BTreeMap<String, PortName>,
     /// For each of those names that a browser can request, a path that has a route or a redirect.
@@ -175,7 +175,7 @@ pub struct Workload {
     /// The files and folders in its volumes that hold passwords. A host that leaves the cluster deletes them.
     pub secret_files: Vec<&'static str>,
     /// What only built-in products set.
-    pub internal: Internal,
+    pub internal: WorkloadInternals,
 }
 
 impl Workload {
@@ -233,21 +233,21 @@ impl Workload {
             file_secrets: BTreeMap::new(),
             volumes: Vec::new(),
             shared_volumes: Vec::new(),
-            provided: Vec::new(),
+            provided_files: Vec::new(),
             tls: None,
             token: None,
             host_paths: Vec::new(),
             health: None,
-            ready: None,
+            readiness: None,
             gate: None,
             start_timeout: None,
-            live: None,
-            settles: Duration::secs(0),
+            liveness: None,
+            settle_time: Duration::secs(0),
             leads: None,
             switchover: None,
             console: None,
             alerts_command: None,
-            tries: None,
+            config_test: None,
             migration: None,
             migration_guards: Vec::new(),
             migration_diagnosis: None,
@@ -271,14 +271,14 @@ impl Workload {
             roles: Vec::new(),
             election: None,
             kernel: Vec::new(),
-            inside: BTreeMap::new(),
-            every_address: false,
+            internal_ports: BTreeMap::new(),
+            binds_all_addresses: false,
             published: Vec::new(),
             connections: None,
             host_names: BTreeMap::new(),
-            unprivileged: None,
+            unprivileged_user: None,
             container: Container::default(),
-            serving: BTreeMap::new(),
+            serving_checks: BTreeMap::new(),
             sites: BTreeMap::new(),
             site_paths: BTreeMap::new(),
             needs_proxy_protocol: false,
@@ -286,13 +286,13 @@ impl Workload {
             has_automatic_first_run: false,
             status: None,
             secret_files: Vec::new(),
-            internal: Internal::default(),
+            internal: WorkloadInternals::default(),
         }
     }
 
     /// The name of a member's volume. It identifies the data: with another name, the member gets a new, empty volume.
     pub fn volume(member: &Member, volume: &Volume) -> String {
-        volume.of(member.name.as_str())
+        volume.name_for_member(member.name.as_str())
     }
 
     /// Whether the members on a host all mount the volumes of the first one.
@@ -319,13 +319,13 @@ impl Workload {
 
     /// The size limit of each of its in-memory directories.
     pub(crate) fn scratch_share(&self) -> Size {
-        const PAGE: u64 = 4096;
+        const PAGE_SIZE: u64 = 4096;
         let half = Size::of_bytes(self.resources.memory.bytes() / 2);
         let all = self.scratch_size.unwrap_or(half).bytes();
         let count = self.scratch.len() + self.scratch_programs.len();
         let each = all / u64::try_from(count.max(1)).unwrap_or(u64::MAX);
         // Zero would mean no limit.
-        Size::of_bytes((each / PAGE).max(1) * PAGE)
+        Size::of_bytes((each / PAGE_SIZE).max(1) * PAGE_SIZE)
     }
 
     /// The directories of generated files that a member needs.
@@ -342,8 +342,10 @@ impl Workload {
     }
 
     /// Whether its members belong to their hosts, one on each.
-    pub fn is_of_hosts(&self) -> bool {
-        self.members.first().is_some_and(|member| member.of_host)
+    pub fn is_per_host(&self) -> bool {
+        self.members
+            .first()
+            .is_some_and(|member| member.is_host_bound)
     }
 
     /// The secrets in its variables and files, and how each is spelled there.
@@ -373,7 +375,7 @@ pub struct CpuFeatures {
     /// Their names in the `flags` of `/proc/cpuinfo`.
     pub flags: &'static [&'static str],
     /// What to do if a host cannot get them, such as which release to pin.
-    pub otherwise: &'static str,
+    pub advice: &'static str,
 }
 
 /// The build context of an image: its Dockerfile and other files.
@@ -439,7 +441,7 @@ pub struct Volume {
 
 impl Volume {
     /// [`Workload::volume`] of the member with this name, which may be [`Symbol::OwnName`].
-    pub(crate) fn of(&self, member: &str) -> String {
+    pub(crate) fn name_for_member(&self, member: &str) -> String {
         format!("{member}-{}", self.name)
     }
 }
@@ -548,7 +550,7 @@ impl Probe {
     /// `member`. The host writes it into the file of this name in [`task_metrics_dir`](crate::plan::task_metrics_dir).
     pub const SERIES: &'static str = "service_ready";
     /// The series in the same file that counts how often the program of an application's member has exited by itself.
-    pub const RESTARTS: &'static str = "service_restarts_total";
+    pub const RESTARTS_SERIES: &'static str = "service_restarts_total";
 }
 
 /// The kind of check of a [`Probe`].
@@ -585,10 +587,10 @@ pub struct Resources {
 }
 
 impl Resources {
-    /// The memory limit that the component's author set, or `otherwise`, as in [`Resources::memory`].
-    pub fn of(meta: &Meta, otherwise: Size) -> Self {
+    /// The memory limit that the component's author set, or `fallback`, as in [`Resources::memory`].
+    pub fn of(meta: &Meta, fallback: Size) -> Self {
         let limit = meta.memory.as_ref();
-        Self::memory(meta.memory_or(otherwise), meta.blame(limit))
+        Self::memory(meta.memory_or(fallback), meta.blame(limit))
     }
 
     /// A memory limit, no shared memory of its own, and 1,024 open files.
@@ -606,7 +608,7 @@ impl Resources {
 pub(crate) const MAX_OPEN_FILES: u32 = 1 << 20;
 
 /// The maximum size of a log file of a member, before the next one is started.
-pub(crate) const LOG_FILE: Size = Size::of_bytes(50_000_000);
+pub(crate) const MAX_LOG_FILE_SIZE: Size = Size::of_bytes(50_000_000);
 
 /// How many log files are kept per member.
-pub(crate) const LOG_FILES: u32 = 5;
+pub(crate) const MAX_LOG_FILES: u32 = 5;

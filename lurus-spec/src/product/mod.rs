@@ -28,7 +28,7 @@ pub mod rules;
 
 pub use common::sizing::HostShare;
 pub(crate) use postgres::{collating_image, collation_danger};
-pub(crate) use redis::{FORKS, unreadable_fork};
+pub(crate) use redis::{FORK_RULES, forbidden_fork_change};
 
 use std::any::Any;
 
@@ -184,17 +184,17 @@ pub(crate) fn relax_health_checks(
     workloads: &mut [Workload],
     may_grow: bool,
 ) {
-    let own: &dyn Any = component;
-    let is_proxy = own.is::<haproxy::HaProxy>() || own.is::<pgbouncer::PgBouncer>();
-    let is_monitoring = own.is::<prometheus::Prometheus>()
-        || own.is::<alertmanager::Alertmanager>()
-        || own.is::<node_exporter::NodeExporter>()
-        || own.is::<backups::Backups>();
-    let is_store = own.is::<etcd::Etcd>()
-        || own.is::<postgres::Patroni>()
-        || own.is::<nats::Nats>()
-        || own.is::<redis::Redis>()
-        || own.is::<redis::RedisCluster>();
+    let as_any: &dyn Any = component;
+    let is_proxy = as_any.is::<haproxy::HaProxy>() || as_any.is::<pgbouncer::PgBouncer>();
+    let is_monitoring = as_any.is::<prometheus::Prometheus>()
+        || as_any.is::<alertmanager::Alertmanager>()
+        || as_any.is::<node_exporter::NodeExporter>()
+        || as_any.is::<backups::Backups>();
+    let is_store = as_any.is::<etcd::Etcd>()
+        || as_any.is::<postgres::Patroni>()
+        || as_any.is::<nats::Nats>()
+        || as_any.is::<redis::Redis>()
+        || as_any.is::<redis::RedisCluster>();
     for workload in workloads {
         let can_restart = is_monitoring
             || ((is_store || is_proxy) && workload.members.len() > 1)
@@ -204,7 +204,7 @@ pub(crate) fn relax_health_checks(
             (health.interval, health.retries) = (Duration::secs(45), 1);
             if is_proxy {
                 // Its clients reconnect before the next one restarts.
-                workload.settles = Duration::secs(5);
+                workload.settle_time = Duration::secs(5);
             }
         }
     }
@@ -230,9 +230,12 @@ mod tests {
         for (component, declaration) in &View::new(&cluster).declared {
             let kind = component.kind();
             let mut all = BUILT_IN.iter();
-            let printed = all.find(|it| it.manual.kind == kind).expect(kind).memory;
+            let documented_memory = all.find(|it| it.manual.kind == kind).expect(kind).memory;
             let memory = declaration.groups[0].members[0].memory.to_string();
-            assert!(printed.starts_with(&memory), "{kind} has {memory}");
+            assert!(
+                documented_memory.starts_with(&memory),
+                "{kind} has {memory}"
+            );
         }
     }
 }

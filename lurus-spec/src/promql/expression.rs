@@ -1,13 +1,13 @@
 //! Operators and their operands, with checks of the types on both sides.
 
-use super::keywords::{NEVER_SERIES, OPERATORS, Operation, Operator, TRIMS};
+use super::keywords::{OPERATORS, Operation, Operator, RESERVED_WORDS, TRIM_OPERATORS};
 use super::{Kind, Operand, ParseError, Parser, error};
 
 /// How deep expressions may be nested: more than people write, and less than a thread's stack holds.
-const DEEPEST: usize = 200;
+const MAX_DEPTH: usize = 200;
 
 /// How tightly a sign before an operand binds: only powers bind tighter.
-const SIGN: u8 = 6;
+const UNARY_PRECEDENCE: u8 = 6;
 
 /// The modifiers between an operator and its right side.
 #[derive(Default)]
@@ -21,27 +21,27 @@ struct Modifiers {
 
 impl Parser<'_> {
     /// An expression whose operators bind at least so tightly.
-    pub(super) fn expression(&mut self, min: u8) -> Result<Operand, ParseError> {
+    pub(super) fn parse_expression(&mut self, min: u8) -> Result<Operand, ParseError> {
         self.depth += 1;
-        if self.depth > DEEPEST {
-            let why = format!("more than {DEEPEST} expressions are nested here");
-            return Err(error(self.at, why));
+        if self.depth > MAX_DEPTH {
+            let why = format!("more than {MAX_DEPTH} expressions are nested here");
+            return Err(error(self.position, why));
         }
-        let mut left = self.operand()?;
+        let mut left = self.parse_operand()?;
         while let Some(operator) = self.peek_operator()? {
-            if operator.binds < min {
+            if operator.precedence < min {
                 break;
             }
-            let at = self.at;
-            if TRIMS.contains(&operator.sign) {
-                self.newer(at, format!("operator `{}`", operator.sign), "3.11");
+            let at = self.position;
+            if TRIM_OPERATORS.contains(&operator.symbol) {
+                self.record_feature(at, format!("operator `{}`", operator.symbol), "3.11");
             }
-            self.at += operator.sign.len();
-            let modifiers = self.modifiers()?;
+            self.position += operator.symbol.len();
+            let modifiers = self.parse_modifiers()?;
             // Operators of equal precedence are evaluated from the left, except powers.
-            let of_right = operator.binds + u8::from(operator.operation != Operation::Power);
-            let right = self.expression(of_right)?;
-            left = joined(left, (operator, at), &modifiers, right)?;
+            let of_right = operator.precedence + u8::from(operator.operation != Operation::Power);
+            let right = self.parse_expression(of_right)?;
+            left = check_operand_types(left, (operator, at), &modifiers, right)?;
         }
         self.depth -= 1;
         Ok(left)
@@ -49,37 +49,37 @@ impl Parser<'_> {
 
     /// The operator that comes next, which is not read yet.
     fn peek_operator(&mut self) -> Result<Option<&'static Operator>, ParseError> {
-        self.blank();
-        let rest = &self.text[self.at..];
+        self.skip_whitespace();
+        let rest = &self.text[self.position..];
         let found = OPERATORS.iter().find(|operator| {
-            let Some((head, tail)) = rest.split_at_checked(operator.sign.len()) else {
+            let Some((head, tail)) = rest.split_at_checked(operator.symbol.len()) else {
                 return false;
             };
-            let is_word = operator.sign.starts_with(|c: char| c.is_alphabetic());
+            let is_word = operator.symbol.starts_with(|c: char| c.is_alphabetic());
             let ends = !tail.starts_with(|c: char| c.is_ascii_alphanumeric() || "_:".contains(c));
-            head.eq_ignore_ascii_case(operator.sign) && (!is_word || ends)
+            head.eq_ignore_ascii_case(operator.symbol) && (!is_word || ends)
         });
         if found.is_none() && rest.starts_with(['=', '!']) {
             let why = "two values are compared with `==` or `!=`";
-            return Err(error(self.at, why));
+            return Err(error(self.position, why));
         }
         Ok(found)
     }
 
     /// `bool`, `on (…)`, `ignoring (…)` and `group_left (…)`, in this order.
-    fn modifiers(&mut self) -> Result<Modifiers, ParseError> {
+    fn parse_modifiers(&mut self) -> Result<Modifiers, ParseError> {
         let mut modifiers = Modifiers::default();
-        if self.next_is("bool") {
+        if self.eat_keyword("bool") {
             modifiers.returns_bool = true;
         }
         for (word, on) in [("on", true), ("ignoring", false)] {
-            if modifiers.matching.is_none() && self.next_is(word) {
-                modifiers.matching = Some((on, self.labels(word)?));
+            if modifiers.matching.is_none() && self.eat_keyword(word) {
+                modifiers.matching = Some((on, self.parse_labels(word)?));
             }
         }
         for word in ["group_left", "group_right"] {
-            let at = self.at;
-            if modifiers.grouping.is_some() || !self.next_is(word) {
+            let at = self.position;
+            if modifiers.grouping.is_some() || !self.eat_keyword(word) {
                 continue;
             }
             if modifiers.matching.is_none() {
@@ -88,7 +88,7 @@ impl Parser<'_> {
             }
             let listed = self.peek() == Some('(');
             modifiers.grouping = Some(match listed {
-                true => self.labels(word)?,
+                true => self.parse_labels(word)?,
                 false => Vec::new(),
             });
         }
@@ -96,19 +96,19 @@ impl Parser<'_> {
     }
 
     /// `(a, b)` after `by` and its like.
-    pub(super) fn labels(&mut self, after: &str) -> Result<Vec<String>, ParseError> {
-        let open = self.open(after)?;
+    pub(super) fn parse_labels(&mut self, after: &str) -> Result<Vec<String>, ParseError> {
+        let open = self.expect_open_paren(after)?;
         let mut labels = Vec::new();
         loop {
             let next = self.peek();
-            let at = self.at;
+            let at = self.position;
             let label = match next {
                 Some(')') => {
-                    self.at += 1;
+                    self.position += 1;
                     return Ok(labels);
                 }
-                Some('a'..='z' | 'A'..='Z' | '_') => self.identifier(),
-                Some('"' | '\'' | '`') => self.string()?,
+                Some('a'..='z' | 'A'..='Z' | '_') => self.parse_identifier(),
+                Some('"' | '\'' | '`') => self.parse_string()?,
                 Some(other) => {
                     let why = format!("`{other}` is not part of a label");
                     return Err(error(at, why));
@@ -119,13 +119,13 @@ impl Parser<'_> {
                 return Err(error(at, "the name of this label is empty"));
             }
             if next.is_some_and(|next| "\"'`".contains(next)) || label.contains(':') {
-                self.newer(at, "labels such as this one", "3.0");
+                self.record_feature(at, "labels such as this one", "3.0");
             }
             labels.push(label);
             match self.peek() {
-                Some(',') => self.at += 1,
+                Some(',') => self.position += 1,
                 Some('a'..='z' | 'A'..='Z' | '_' | '"' | '\'' | '`') => {
-                    return Err(error(self.at, "`,` is missing between two labels"));
+                    return Err(error(self.position, "`,` is missing between two labels"));
                 }
                 Some(_) | None => {}
             }
@@ -133,42 +133,45 @@ impl Parser<'_> {
     }
 
     /// The opening bracket that has to come after a word; returns where it stands.
-    pub(super) fn open(&mut self, after: &str) -> Result<usize, ParseError> {
+    pub(super) fn expect_open_paren(&mut self, after: &str) -> Result<usize, ParseError> {
         if self.peek() != Some('(') {
-            return Err(error(self.at, format!("`(` is missing after `{after}`")));
+            return Err(error(
+                self.position,
+                format!("`(` is missing after `{after}`"),
+            ));
         }
-        self.at += 1;
-        Ok(self.at - 1)
+        self.position += 1;
+        Ok(self.position - 1)
     }
 
     /// Reads an operand with its suffixes.
-    fn operand(&mut self) -> Result<Operand, ParseError> {
+    fn parse_operand(&mut self) -> Result<Operand, ParseError> {
         let missing = |at, what: &str| Err(error(at, format!("something is missing {what}")));
         let next = self.peek();
-        let at = self.at;
+        let at = self.position;
         let part = match next {
             None => return missing(at, "at the end"),
-            Some('(') => self.brackets()?,
+            Some('(') => self.parse_parenthesized()?,
             Some('+' | '-') => {
-                self.at += 1;
-                let inner = self.expression(SIGN)?;
+                self.position += 1;
+                let inner = self.parse_expression(UNARY_PRECEDENCE)?;
                 if !matches!(inner.kind, Kind::Scalar | Kind::InstantVector) {
                     let why = format!("{} has no sign", inner.kind.label());
-                    return Err(error(inner.at, why));
+                    return Err(error(inner.offset, why));
                 }
                 // Suffixes belong to the operand after the sign, which has already read them.
                 return Ok(Operand::new(at, inner.kind));
             }
             Some('"' | '\'' | '`') => {
-                self.string()?;
+                self.parse_string()?;
                 Operand::new(at, Kind::Text)
             }
             Some('0'..='9' | '.') => {
-                self.seconds("a number")?;
+                self.parse_seconds("a number")?;
                 Operand::new(at, Kind::Scalar)
             }
-            Some('{') => self.selector(None, at)?,
-            Some('a'..='z' | 'A'..='Z' | '_' | ':') => self.word()?,
+            Some('{') => self.parse_selector(None, at)?,
+            Some('a'..='z' | 'A'..='Z' | '_' | ':') => self.parse_word()?,
             Some('[') => {
                 return Err(error(
                     at,
@@ -180,58 +183,58 @@ impl Parser<'_> {
             }
             Some(other) => return Err(error(at, format!("`{other}` means nothing in PromQL"))),
         };
-        self.followed(part)
+        self.parse_suffixes(part)
     }
 
-    fn brackets(&mut self) -> Result<Operand, ParseError> {
-        let open = self.open("")?;
-        let inner = self.expression(0)?;
+    fn parse_parenthesized(&mut self) -> Result<Operand, ParseError> {
+        let open = self.expect_open_paren("")?;
+        let inner = self.parse_expression(0)?;
         match self.peek() {
-            Some(')') => self.at += 1,
+            Some(')') => self.position += 1,
             Some(',') => {
                 let why = "`,` stands between the arguments of a function only";
-                return Err(error(self.at, why));
+                return Err(error(self.position, why));
             }
-            Some(_) => return Err(self.between()),
+            Some(_) => return Err(self.missing_operator_error()),
             None => return Err(error(open, "this bracket is never closed")),
         }
         Ok(Operand::new(open, inner.kind))
     }
 
     /// A number, a call, an aggregation or the name of a series.
-    fn word(&mut self) -> Result<Operand, ParseError> {
-        let at = self.at;
-        let word = self.identifier();
+    fn parse_word(&mut self) -> Result<Operand, ParseError> {
+        let at = self.position;
+        let word = self.parse_identifier();
         let lower = word.to_ascii_lowercase();
         if matches!(&*lower, "inf" | "nan") {
             return Ok(Operand::new(at, Kind::Scalar));
         }
-        if let Some(aggregation) = self.aggregation(&lower, at) {
+        if let Some(aggregation) = self.parse_aggregation(&lower, at) {
             return aggregation;
         }
         let next = self.peek();
         // A series may be called as an operator is, unless an operand stands behind it.
-        let is_operator = |word: &str| OPERATORS.iter().any(|operator| operator.sign == word);
+        let is_operator = |word: &str| OPERATORS.iter().any(|operator| operator.symbol == word);
         let is_operand = next.is_some_and(|next| next.is_ascii_alphanumeric() || next == '(') && {
-            let mark = self.at;
-            let behind = self.identifier().to_ascii_lowercase();
-            self.at = mark;
+            let mark = self.position;
+            let behind = self.parse_identifier().to_ascii_lowercase();
+            self.position = mark;
             behind != "offset" && !is_operator(&behind)
         };
-        if NEVER_SERIES.contains(&&*lower) || (is_operator(&lower) && is_operand) {
+        if RESERVED_WORDS.contains(&&*lower) || (is_operator(&lower) && is_operand) {
             return Err(error(at, format!("something is missing before `{word}`")));
         }
         if next == Some('(') {
-            return self.call(&word, at);
+            return self.parse_call(&word, at);
         }
-        self.selector(Some(word), at)
+        self.parse_selector(Some(word), at)
     }
 
     /// The error for text after an operand that is not an operator.
-    pub(super) fn between(&mut self) -> ParseError {
-        let at = self.at;
+    pub(super) fn missing_operator_error(&mut self) -> ParseError {
+        let at = self.position;
         let next = self.peek().unwrap_or_default();
-        let word = self.identifier();
+        let word = self.parse_identifier();
         let why = match next {
             ',' => "`,` stands between the arguments of a function only".to_owned(),
             '(' | '{' => format!("an operator is missing before `{next}`"),
@@ -248,17 +251,17 @@ impl Parser<'_> {
 }
 
 /// Checks the types on both sides of an operator.
-fn joined(
+fn check_operand_types(
     left: Operand,
     (operator, at): (&Operator, usize),
     modifiers: &Modifiers,
     right: Operand,
 ) -> Result<Operand, ParseError> {
-    let sign = operator.sign;
+    let sign = operator.symbol;
     for side in [left, right] {
         if !matches!(side.kind, Kind::Scalar | Kind::InstantVector) {
             let why = format!("`{sign}` takes no {}", side.kind.label());
-            return Err(error(side.at, why));
+            return Err(error(side.offset, why));
         }
     }
     let numbers = [left, right].map(|side| side.kind == Kind::Scalar);
@@ -275,7 +278,7 @@ fn joined(
     if operator.operation == Operation::Set && either {
         let number = if numbers[0] { left } else { right };
         let why = format!("`{sign}` joins series, and this is a number: write `vector(…)`");
-        return Err(error(number.at, why));
+        return Err(error(number.offset, why));
     }
     if let Some((on, labels)) = &modifiers.matching {
         if either && !labels.is_empty() {
@@ -298,7 +301,7 @@ fn joined(
     } else {
         Kind::InstantVector
     };
-    Ok(Operand::new(left.at, kind))
+    Ok(Operand::new(left.offset, kind))
 }
 
 impl Kind {

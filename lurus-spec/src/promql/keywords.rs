@@ -1,17 +1,17 @@
 //! The keywords, operators and functions of PromQL, as in `promql/parser/functions.go` and `generated_parser.y` of
-//! [`RELEASE`].
+//! [`PROMETHEUS_RELEASE`].
 
 use super::Kind::{self, InstantVector, RangeVector, Scalar, Text};
 
 /// The release of Prometheus whose language this is. For a newer one, compare these tables with its sources, and add what
 /// is new with its `since`.
-pub const RELEASE: &str = "3.13.2";
+pub const PROMETHEUS_RELEASE: &str = "3.13.2";
 
 pub(super) struct Operator {
     /// As it is written; a word, in whatever letters.
-    pub(super) sign: &'static str,
+    pub(super) symbol: &'static str,
     /// How tightly it binds: more than those of smaller numbers.
-    pub(super) binds: u8,
+    pub(super) precedence: u8,
     pub(super) operation: Operation,
 }
 
@@ -30,8 +30,8 @@ pub(super) const OPERATORS: &[Operator] = &[
     operator("or", 1, Operation::Set),
     operator("and", 2, Operation::Set),
     operator("unless", 2, Operation::Set),
-    operator(TRIMS[0], 3, Operation::Arithmetic),
-    operator(TRIMS[1], 3, Operation::Arithmetic),
+    operator(TRIM_OPERATORS[0], 3, Operation::Arithmetic),
+    operator(TRIM_OPERATORS[1], 3, Operation::Arithmetic),
     operator("==", 3, Operation::Comparison),
     operator("!=", 3, Operation::Comparison),
     operator("<=", 3, Operation::Comparison),
@@ -47,19 +47,19 @@ pub(super) const OPERATORS: &[Operator] = &[
     operator("^", 6, Operation::Power),
 ];
 
-const fn operator(sign: &'static str, binds: u8, operation: Operation) -> Operator {
+const fn operator(symbol: &'static str, precedence: u8, operation: Operation) -> Operator {
     Operator {
-        sign,
-        binds,
+        symbol,
+        precedence,
         operation,
     }
 }
 
 /// The operators that cut off a part of a histogram, which are new in 3.11.
-pub(super) const TRIMS: [&str; 2] = ["</", ">/"];
+pub(super) const TRIM_OPERATORS: [&str; 2] = ["</", ">/"];
 
 /// Words by which no series is selected. Any other one may be the name of a series.
-pub(super) const NEVER_SERIES: &[&str] = &[
+pub(super) const RESERVED_WORDS: &[&str] = &[
     "atan2",
     "bool",
     "group_left",
@@ -85,7 +85,7 @@ pub(super) const AGGREGATIONS: &[(&str, Option<Kind>)] = &[
 ];
 
 /// Functions, aggregations and modifiers that a server knows only when it is started with a flag, which no generated one is.
-pub(super) const EXPERIMENTS: &[&str] = &[
+pub(super) const EXPERIMENTAL_NAMES: &[&str] = &[
     "double_exponential_smoothing",
     "end",
     "fill",
@@ -113,7 +113,7 @@ pub(super) const EXPERIMENTS: &[&str] = &[
 pub(super) struct Function {
     pub(super) name: &'static str,
     pub(super) parameters: &'static [Kind],
-    pub(super) last: LastArgument,
+    pub(super) last_argument: LastArgument,
     pub(super) returns: Kind,
     /// The first release that has it; none when all old ones do.
     pub(super) since: Option<&'static str>,
@@ -132,11 +132,11 @@ pub(super) enum LastArgument {
     Repeated,
 }
 
-const fn of(name: &'static str, parameters: &'static [Kind]) -> Function {
+const fn function(name: &'static str, parameters: &'static [Kind]) -> Function {
     Function {
         name,
         parameters,
-        last: LastArgument::Required,
+        last_argument: LastArgument::Required,
         returns: InstantVector,
         since: None,
         until: None,
@@ -144,11 +144,14 @@ const fn of(name: &'static str, parameters: &'static [Kind]) -> Function {
 }
 
 impl Function {
-    const fn last(self, last: LastArgument) -> Self {
-        Self { last, ..self }
+    const fn last_argument(self, last_argument: LastArgument) -> Self {
+        Self {
+            last_argument,
+            ..self
+        }
     }
 
-    const fn number(self) -> Self {
+    const fn returning_scalar(self) -> Self {
         Self {
             returns: Scalar,
             ..self
@@ -172,77 +175,78 @@ impl Function {
 
 /// Every function that needs no server flag, sorted for binary search.
 pub(super) const FUNCTIONS: &[Function] = &[
-    of("abs", &[InstantVector]),
-    of("absent", &[InstantVector]),
-    of("absent_over_time", &[RangeVector]),
-    of("acos", &[InstantVector]),
-    of("acosh", &[InstantVector]),
-    of("asin", &[InstantVector]),
-    of("asinh", &[InstantVector]),
-    of("atan", &[InstantVector]),
-    of("atanh", &[InstantVector]),
-    of("avg_over_time", &[RangeVector]),
-    of("ceil", &[InstantVector]),
-    of("changes", &[RangeVector]),
-    of("clamp", &[InstantVector, Scalar, Scalar]),
-    of("clamp_max", &[InstantVector, Scalar]),
-    of("clamp_min", &[InstantVector, Scalar]),
-    of("cos", &[InstantVector]),
-    of("cosh", &[InstantVector]),
-    of("count_over_time", &[RangeVector]),
-    of("day_of_month", &[InstantVector]).last(LastArgument::Optional),
-    of("day_of_week", &[InstantVector]).last(LastArgument::Optional),
-    of("day_of_year", &[InstantVector]).last(LastArgument::Optional),
-    of("days_in_month", &[InstantVector]).last(LastArgument::Optional),
-    of("deg", &[InstantVector]),
-    of("delta", &[RangeVector]),
-    of("deriv", &[RangeVector]),
-    of("exp", &[InstantVector]),
-    of("floor", &[InstantVector]),
-    of("histogram_avg", &[InstantVector]).since("2.51"),
-    of("histogram_count", &[InstantVector]),
-    of("histogram_fraction", &[Scalar, Scalar, InstantVector]),
-    of("histogram_quantile", &[Scalar, InstantVector]),
-    of("histogram_stddev", &[InstantVector]),
-    of("histogram_stdvar", &[InstantVector]),
-    of("histogram_sum", &[InstantVector]),
-    of("holt_winters", &[RangeVector, Scalar, Scalar]).until("3.0"),
-    of("hour", &[InstantVector]).last(LastArgument::Optional),
-    of("idelta", &[RangeVector]),
-    of("increase", &[RangeVector]),
-    of("irate", &[RangeVector]),
-    of("label_join", &[InstantVector, Text, Text, Text]).last(LastArgument::Repeated),
-    of("label_replace", &[InstantVector, Text, Text, Text, Text]),
-    of("last_over_time", &[RangeVector]),
-    of("ln", &[InstantVector]),
-    of("log10", &[InstantVector]),
-    of("log2", &[InstantVector]),
-    of("max_over_time", &[RangeVector]),
-    of("min_over_time", &[RangeVector]),
-    of("minute", &[InstantVector]).last(LastArgument::Optional),
-    of("month", &[InstantVector]).last(LastArgument::Optional),
-    of("pi", &[]).number(),
-    of("predict_linear", &[RangeVector, Scalar]),
-    of("present_over_time", &[RangeVector]),
-    of("quantile_over_time", &[Scalar, RangeVector]),
-    of("rad", &[InstantVector]),
-    of("rate", &[RangeVector]),
-    of("resets", &[RangeVector]),
-    of("round", &[InstantVector, Scalar]).last(LastArgument::Optional),
-    of("scalar", &[InstantVector]).number(),
-    of("sgn", &[InstantVector]),
-    of("sin", &[InstantVector]),
-    of("sinh", &[InstantVector]),
-    of("sort", &[InstantVector]),
-    of("sort_desc", &[InstantVector]),
-    of("sqrt", &[InstantVector]),
-    of("stddev_over_time", &[RangeVector]),
-    of("stdvar_over_time", &[RangeVector]),
-    of("sum_over_time", &[RangeVector]),
-    of("tan", &[InstantVector]),
-    of("tanh", &[InstantVector]),
-    of("time", &[]).number(),
-    of("timestamp", &[InstantVector]),
-    of("vector", &[Scalar]),
-    of("year", &[InstantVector]).last(LastArgument::Optional),
+    function("abs", &[InstantVector]),
+    function("absent", &[InstantVector]),
+    function("absent_over_time", &[RangeVector]),
+    function("acos", &[InstantVector]),
+    function("acosh", &[InstantVector]),
+    function("asin", &[InstantVector]),
+    function("asinh", &[InstantVector]),
+    function("atan", &[InstantVector]),
+    function("atanh", &[InstantVector]),
+    function("avg_over_time", &[RangeVector]),
+    function("ceil", &[InstantVector]),
+    function("changes", &[RangeVector]),
+    function("clamp", &[InstantVector, Scalar, Scalar]),
+    function("clamp_max", &[InstantVector, Scalar]),
+    function("clamp_min", &[InstantVector, Scalar]),
+    function("cos", &[InstantVector]),
+    function("cosh", &[InstantVector]),
+    function("count_over_time", &[RangeVector]),
+    function("day_of_month", &[InstantVector]).last_argument(LastArgument::Optional),
+    function("day_of_week", &[InstantVector]).last_argument(LastArgument::Optional),
+    function("day_of_year", &[InstantVector]).last_argument(LastArgument::Optional),
+    function("days_in_month", &[InstantVector]).last_argument(LastArgument::Optional),
+    function("deg", &[InstantVector]),
+    function("delta", &[RangeVector]),
+    function("deriv", &[RangeVector]),
+    function("exp", &[InstantVector]),
+    function("floor", &[InstantVector]),
+    function("histogram_avg", &[InstantVector]).since("2.51"),
+    function("histogram_count", &[InstantVector]),
+    function("histogram_fraction", &[Scalar, Scalar, InstantVector]),
+    function("histogram_quantile", &[Scalar, InstantVector]),
+    function("histogram_stddev", &[InstantVector]),
+    function("histogram_stdvar", &[InstantVector]),
+    function("histogram_sum", &[InstantVector]),
+    function("holt_winters", &[RangeVector, Scalar, Scalar]).until("3.0"),
+    function("hour", &[InstantVector]).last_argument(LastArgument::Optional),
+    function("idelta", &[RangeVector]),
+    function("increase", &[RangeVector]),
+    function("irate", &[RangeVector]),
+    function("label_join", &[InstantVector, Text, Text, Text])
+        .last_argument(LastArgument::Repeated),
+    function("label_replace", &[InstantVector, Text, Text, Text, Text]),
+    function("last_over_time", &[RangeVector]),
+    function("ln", &[InstantVector]),
+    function("log10", &[InstantVector]),
+    function("log2", &[InstantVector]),
+    function("max_over_time", &[RangeVector]),
+    function("min_over_time", &[RangeVector]),
+    function("minute", &[InstantVector]).last_argument(LastArgument::Optional),
+    function("month", &[InstantVector]).last_argument(LastArgument::Optional),
+    function("pi", &[]).returning_scalar(),
+    function("predict_linear", &[RangeVector, Scalar]),
+    function("present_over_time", &[RangeVector]),
+    function("quantile_over_time", &[Scalar, RangeVector]),
+    function("rad", &[InstantVector]),
+    function("rate", &[RangeVector]),
+    function("resets", &[RangeVector]),
+    function("round", &[InstantVector, Scalar]).last_argument(LastArgument::Optional),
+    function("scalar", &[InstantVector]).returning_scalar(),
+    function("sgn", &[InstantVector]),
+    function("sin", &[InstantVector]),
+    function("sinh", &[InstantVector]),
+    function("sort", &[InstantVector]),
+    function("sort_desc", &[InstantVector]),
+    function("sqrt", &[InstantVector]),
+    function("stddev_over_time", &[RangeVector]),
+    function("stdvar_over_time", &[RangeVector]),
+    function("sum_over_time", &[RangeVector]),
+    function("tan", &[InstantVector]),
+    function("tanh", &[InstantVector]),
+    function("time", &[]).returning_scalar(),
+    function("timestamp", &[InstantVector]),
+    function("vector", &[Scalar]),
+    function("year", &[InstantVector]).last_argument(LastArgument::Optional),
 ];

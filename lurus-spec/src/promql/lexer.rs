@@ -7,8 +7,8 @@ use crate::literal::Duration;
 
 impl Parser<'_> {
     /// A number, or a duration, which counts as its seconds.
-    pub(super) fn seconds(&mut self, wanted: &str) -> Result<f64, ParseError> {
-        let start = self.at;
+    pub(super) fn parse_seconds(&mut self, wanted: &str) -> Result<f64, ParseError> {
+        let start = self.position;
         let rest = &self.text[start..];
         let mut before = ' ';
         let length = rest.find(|c: char| {
@@ -18,20 +18,20 @@ impl Parser<'_> {
             !(c.is_ascii_alphanumeric() || c == '.' || c == '_' || sign_of_exponent)
         });
         let text = &rest[..length.unwrap_or(rest.len())];
-        self.at += text.len();
-        if let Some(number) = number(text) {
+        self.position += text.len();
+        if let Some(number) = parse_number(text) {
             if text.contains('_') {
-                self.newer(start, "numbers with `_`", "2.54");
+                self.record_feature(start, "numbers with `_`", "2.54");
             }
             if wanted == "a duration" {
-                self.newer(start, "durations without a unit", "2.54");
+                self.record_feature(start, "durations without a unit", "2.54");
             }
             return Ok(number);
         }
-        match duration(text, start) {
+        match parse_duration(text, start) {
             Ok(time) => {
                 if wanted == "a number" {
-                    self.newer(start, "durations as numbers", "2.54");
+                    self.record_feature(start, "durations as numbers", "2.54");
                 }
                 Ok(time.as_millis() as f64 / 1000.0)
             }
@@ -40,15 +40,15 @@ impl Parser<'_> {
     }
 
     /// A string in quotes, without them and with its escapes replaced.
-    pub(super) fn string(&mut self) -> Result<String, ParseError> {
-        let open = self.at;
-        let never = || error(open, "this string is never closed");
+    pub(super) fn parse_string(&mut self) -> Result<String, ParseError> {
+        let open = self.position;
+        let unclosed_error = || error(open, "this string is never closed");
         let rest = &self.text[open..];
         let quote = rest.chars().next().unwrap_or('"');
         let mut value = Vec::new();
         let mut at = 1;
         loop {
-            let c = rest[at..].chars().next().ok_or_else(never)?;
+            let c = rest[at..].chars().next().ok_or_else(unclosed_error)?;
             if c == char::REPLACEMENT_CHARACTER {
                 // The server cannot tell it from bytes that are no text.
                 return Err(error(
@@ -60,12 +60,12 @@ impl Parser<'_> {
             at += c.len_utf8();
             match c {
                 _ if c == quote => {
-                    self.at = open + at;
+                    self.position = open + at;
                     // Escapes can make bytes that are no text; nothing that is compared has them.
                     return Ok(String::from_utf8_lossy_owned(value));
                 }
                 '\\' if quote != '`' => {
-                    let (sign, length) = escaped(&rest[at..], quote).ok_or_else(|| {
+                    let (sign, length) = parse_escape(&rest[at..], quote).ok_or_else(|| {
                         let other = rest[at..].chars().next().unwrap_or(' ');
                         let why = format!("`\\{other}` is no escape; write `\\\\{other}`");
                         error(open + begin, why)
@@ -73,69 +73,69 @@ impl Parser<'_> {
                     value.extend(sign);
                     at += length;
                 }
-                '\n' if quote != '`' => return Err(never()),
+                '\n' if quote != '`' => return Err(unclosed_error()),
                 _ => value.extend(c.encode_utf8(&mut [0; 4]).bytes()),
             }
         }
     }
 
     /// A word, which may be empty.
-    pub(super) fn identifier(&mut self) -> String {
-        let rest = &self.text[self.at..];
+    pub(super) fn parse_identifier(&mut self) -> String {
+        let rest = &self.text[self.position..];
         let length = rest
             .find(|c: char| !(c.is_ascii_alphanumeric() || c == '_' || c == ':'))
             .unwrap_or(rest.len());
-        self.at += length;
+        self.position += length;
         rest[..length].to_owned()
     }
 
     /// Reads this word when it is next, in whatever letters.
-    pub(super) fn next_is(&mut self, word: &str) -> bool {
-        self.blank();
-        let mark = self.at;
-        let is_next = self.identifier().eq_ignore_ascii_case(word);
+    pub(super) fn eat_keyword(&mut self, word: &str) -> bool {
+        self.skip_whitespace();
+        let mark = self.position;
+        let is_next = self.parse_identifier().eq_ignore_ascii_case(word);
         if !is_next {
-            self.at = mark;
+            self.position = mark;
         }
         is_next
     }
 
     /// Skips white space and comments.
-    pub(super) fn blank(&mut self) {
+    pub(super) fn skip_whitespace(&mut self) {
         loop {
-            let rest = &self.text[self.at..];
+            let rest = &self.text[self.position..];
             let trimmed = rest.trim_start_matches([' ', '\t', '\n', '\r']);
-            self.at += rest.len() - trimmed.len();
+            self.position += rest.len() - trimmed.len();
             if !trimmed.starts_with('#') {
                 return;
             }
-            self.at += trimmed.find('\n').unwrap_or(trimmed.len());
+            self.position += trimmed.find('\n').unwrap_or(trimmed.len());
         }
     }
 
     /// The next sign that means something.
     pub(super) fn peek(&mut self) -> Option<char> {
-        self.blank();
-        self.text[self.at..].chars().next()
+        self.skip_whitespace();
+        self.text[self.position..].chars().next()
     }
 }
 
 /// A number as Go writes it, without a sign.
-fn number(text: &str) -> Option<f64> {
+fn parse_number(text: &str) -> Option<f64> {
     let hexadecimal = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X"));
     if let Some(digits) = hexadecimal {
         let digits = digits.trim_prefix('_');
-        let number = i64::from_str_radix(&joined(digits)?, 16).ok()?;
+        let number = i64::from_str_radix(&strip_underscores(digits)?, 16).ok()?;
         return (!digits.starts_with('+')).then_some(number as f64);
     }
     // Words such as `inf` are no numbers here.
     let begins = text.starts_with(|c: char| c.is_ascii_digit() || c == '.');
-    let number: f64 = joined(text)?.parse().ok().filter(|_| begins)?;
+    let number: f64 = strip_underscores(text)?.parse().ok().filter(|_| begins)?;
     number.is_finite().then_some(number)
 }
 
 /// Digits without the `_` between them; none when one stands elsewhere.
-fn joined(text: &str) -> Option<Cow<'_, str>> {
+fn strip_underscores(text: &str) -> Option<Cow<'_, str>> {
     let mut parts = text.split('_');
     let is_between = |part: &str| {
         part.starts_with(|c: char| c.is_ascii_hexdigit())
@@ -149,13 +149,13 @@ fn joined(text: &str) -> Option<Cow<'_, str>> {
 
 /// The value of a string in quotes, in the notation of Go, and its length with them.
 pub(crate) fn unquote(text: &str) -> Result<(String, usize), ParseError> {
-    let mut reader = Parser::new(text);
-    let value = reader.string()?;
-    Ok((value, reader.at))
+    let mut parser = Parser::new(text);
+    let value = parser.parse_string()?;
+    Ok((value, parser.position))
 }
 
 /// The value of an escape, given without its backslash, and its length in bytes.
-fn escaped(rest: &str, quote: char) -> Option<(Vec<u8>, usize)> {
+fn parse_escape(rest: &str, quote: char) -> Option<(Vec<u8>, usize)> {
     let first = rest.chars().next()?;
     let plain = match first {
         'a' => 7,
@@ -194,7 +194,7 @@ fn escaped(rest: &str, quote: char) -> Option<(Vec<u8>, usize)> {
 ///
 /// # Errors
 /// When it is none.
-pub fn duration(text: &str, at: usize) -> Result<Duration, ParseError> {
+pub fn parse_duration(text: &str, at: usize) -> Result<Duration, ParseError> {
     /// From long to short, as they stand behind each other.
     const UNITS: [(&str, u64); 7] = [
         ("y", 31_536_000_000),

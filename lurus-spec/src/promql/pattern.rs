@@ -12,10 +12,10 @@ use super::{ParseError, error};
 const MAX_REPETITIONS: u32 = 1000;
 
 /// How deep groups may be nested: more than people write, and less than a thread's stack holds.
-const DEEPEST: usize = 200;
+const MAX_DEPTH: usize = 200;
 
 /// The categories of Unicode by which signs are chosen. Scripts, such as `Greek`, are longer words.
-const CATEGORIES: &[&str] = &[
+const UNICODE_CATEGORIES: &[&str] = &[
     "C", "Cc", "Cf", "Co", "Cs", "L", "Ll", "Lm", "Lo", "Lt", "Lu", "M", "Mc", "Me", "Mn", "N",
     "Nd", "Nl", "No", "P", "Pc", "Pd", "Pe", "Pf", "Pi", "Po", "Ps", "S", "Sc", "Sk", "Sm", "So",
     "Z", "Zl", "Zp", "Zs",
@@ -27,82 +27,82 @@ const CLASSES: &[&str] = &[
 ];
 
 /// Reads a pattern; says whether it matches the empty text.
-pub(super) fn read(pattern: &str) -> Result<bool, ParseError> {
-    let mut reader = Pattern {
+pub(super) fn parse_pattern(pattern: &str) -> Result<bool, ParseError> {
+    let mut parser = PatternParser {
         text: pattern,
-        at: 0,
+        position: 0,
         depth: 0,
     };
-    let full_pattern = reader.alternatives()?;
-    match reader.peek() {
-        None => Ok(full_pattern.empty),
+    let full_pattern = parser.parse_alternatives()?;
+    match parser.peek() {
+        None => Ok(full_pattern.matches_empty),
         Some(_) => {
             let why = "`)` closes nothing in this pattern; write `\\\\)`";
-            Err(error(reader.at, why))
+            Err(error(parser.position, why))
         }
     }
 }
 
-struct Pattern<'p> {
+struct PatternParser<'p> {
     text: &'p str,
-    at: usize,
+    position: usize,
     depth: usize,
 }
 
 #[derive(Clone, Copy)]
 struct Part {
     /// Whether it matches the empty text.
-    empty: bool,
+    matches_empty: bool,
     /// How many repetitions stand inside each other in it, multiplied.
-    times: u32,
+    repetitions: u32,
 }
 
-const SIGN: Part = Part {
-    empty: false,
-    times: 1,
+const SINGLE_CHAR: Part = Part {
+    matches_empty: false,
+    repetitions: 1,
 };
 
-const PLACE: Part = Part {
-    empty: true,
-    times: 1,
+const ZERO_WIDTH: Part = Part {
+    matches_empty: true,
+    repetitions: 1,
 };
 
-impl Pattern<'_> {
+impl PatternParser<'_> {
     fn peek(&self) -> Option<char> {
-        self.text[self.at..].chars().next()
+        self.text[self.position..].chars().next()
     }
 
     /// Reads this when it is next.
-    fn next_is(&mut self, what: &str) -> bool {
-        let is_next = self.text[self.at..].starts_with(what);
-        self.at += if is_next { what.len() } else { 0 };
+    fn eat(&mut self, what: &str) -> bool {
+        let is_next = self.text[self.position..].starts_with(what);
+        self.position += if is_next { what.len() } else { 0 };
         is_next
     }
 
     /// Reads the alternatives between `|`, up to a closing bracket.
-    fn alternatives(&mut self) -> Result<Part, ParseError> {
+    fn parse_alternatives(&mut self) -> Result<Part, ParseError> {
         self.depth += 1;
-        if self.depth > DEEPEST {
-            return Err(error(self.at, "too many groups are nested here"));
+        if self.depth > MAX_DEPTH {
+            return Err(error(self.position, "too many groups are nested here"));
         }
-        let mut all = self.sequence()?;
-        while self.next_is("|") {
-            let next = self.sequence()?;
-            all.empty |= next.empty;
-            all.times = all.times.max(next.times);
+        let mut all = self.parse_sequence()?;
+        while self.eat("|") {
+            let next = self.parse_sequence()?;
+            all.matches_empty |= next.matches_empty;
+            all.repetitions = all.repetitions.max(next.repetitions);
         }
         self.depth -= 1;
         Ok(all)
     }
 
-    fn sequence(&mut self) -> Result<Part, ParseError> {
-        let mut whole = PLACE;
+    fn parse_sequence(&mut self) -> Result<Part, ParseError> {
+        let mut whole = ZERO_WIDTH;
         let mut last: Option<Part> = None;
         let mut is_repeated = false;
         while let Some(next) = self.peek().filter(|next| !matches!(next, '|' | ')')) {
-            let at = self.at;
-            if let Some((min, max)) = self.repetition()? {
-                let display = &self.text[at..self.at];
+            let at = self.position;
+            if let Some((min, max)) = self.parse_repetition()? {
+                let display = &self.text[at..self.position];
                 let Some(of) = last.as_mut() else {
                     let why = format!(
                         "nothing stands before `{display}` that it repeats; write `.{display}`"
@@ -113,34 +113,34 @@ impl Pattern<'_> {
                     let why = format!("`{display}` repeats a repetition");
                     return Err(error(at, why));
                 }
-                self.next_is("?");
+                self.eat("?");
                 is_repeated = true;
-                of.empty |= min == 0;
-                of.times *= max.unwrap_or(min).max(1);
-                if of.times > MAX_REPETITIONS {
+                of.matches_empty |= min == 0;
+                of.repetitions *= max.unwrap_or(min).max(1);
+                if of.repetitions > MAX_REPETITIONS {
                     let why = format!("more than {MAX_REPETITIONS} repetitions are asked for");
                     return Err(error(at, why));
                 }
                 continue;
             }
-            let Some(part) = self.part(next)? else {
+            let Some(part) = self.parse_atom(next)? else {
                 continue;
             };
-            whole.add(last.replace(part));
+            whole.concat(last.replace(part));
             is_repeated = false;
         }
-        whole.add(last);
+        whole.concat(last);
         Ok(whole)
     }
 
     /// How often the part before is repeated, where that is what comes next.
-    fn repetition(&mut self) -> Result<Option<(u32, Option<u32>)>, ParseError> {
+    fn parse_repetition(&mut self) -> Result<Option<(u32, Option<u32>)>, ParseError> {
         for (sign, min, max) in [("*", 0, None), ("+", 1, None), ("?", 0, Some(1))] {
-            if self.next_is(sign) {
+            if self.eat(sign) {
                 return Ok(Some((min, max)));
             }
         }
-        let rest = &self.text[self.at..];
+        let rest = &self.text[self.position..];
         let inside = rest.strip_prefix('{').and_then(|rest| rest.split_once('}'));
         let Some((inside, _)) = inside else {
             return Ok(None);
@@ -163,32 +163,32 @@ impl Pattern<'_> {
             let why = format!(
                 "`{{{inside}}}` asks for more than {MAX_REPETITIONS} repetitions, or for less than none"
             );
-            return Err(error(self.at, why));
+            return Err(error(self.position, why));
         }
-        self.at += inside.len() + 2;
+        self.position += inside.len() + 2;
         Ok(Some((min, max)))
     }
 
     /// A sign, a class or a group; none of a switch, which repeats nothing.
-    fn part(&mut self, next: char) -> Result<Option<Part>, ParseError> {
+    fn parse_atom(&mut self, next: char) -> Result<Option<Part>, ParseError> {
         match next {
-            '(' => return self.group(),
-            '[' => self.class()?,
+            '(' => return self.parse_group(),
+            '[' => self.parse_class()?,
             '^' | '$' => {
-                self.at += 1;
-                return Ok(Some(PLACE));
+                self.position += 1;
+                return Ok(Some(ZERO_WIDTH));
             }
-            '\\' => return self.escape().map(Some),
-            _ => self.at += next.len_utf8(),
+            '\\' => return self.parse_escape().map(Some),
+            _ => self.position += next.len_utf8(),
         }
-        Ok(Some(SIGN))
+        Ok(Some(SINGLE_CHAR))
     }
 
-    fn group(&mut self) -> Result<Option<Part>, ParseError> {
-        let open = self.at;
-        self.at += 1;
-        if self.next_is("?P<") || self.next_is("?<") {
-            let rest = &self.text[self.at..];
+    fn parse_group(&mut self) -> Result<Option<Part>, ParseError> {
+        let open = self.position;
+        self.position += 1;
+        if self.eat("?P<") || self.eat("?<") {
+            let rest = &self.text[self.position..];
             let name = rest.split_once('>').map(|(name, _)| name).filter(|name| {
                 let is_part = |c: char| c.is_ascii_alphanumeric() || c == '_';
                 !name.is_empty() && name.chars().all(is_part)
@@ -197,45 +197,45 @@ impl Pattern<'_> {
                 let why = "Prometheus looks at no text before or behind: `(?<` begins a name here";
                 return Err(error(open, why));
             };
-            self.at += name.len() + 1;
-        } else if self.next_is("?") {
-            let rest = &self.text[self.at..];
+            self.position += name.len() + 1;
+        } else if self.eat("?") {
+            let rest = &self.text[self.position..];
             let length = rest.find([':', ')']).unwrap_or(rest.len());
             let (on, off) = match rest[..length].split_once('-') {
                 Some((on, off)) => (on, Some(off)),
                 None => (&rest[..length], None),
             };
-            let known = |switches: &str| switches.chars().all(|switch| "imsU".contains(switch));
+            let known = |flags: &str| flags.chars().all(|flag| "imsU".contains(flag));
             if !known(on) || off.is_some_and(|off| off.is_empty() || !known(off)) {
                 let why =
                     "Prometheus does not know this kind of group, and looks neither ahead nor back";
                 return Err(error(open, why));
             }
-            self.at += length;
-            if self.next_is(")") {
+            self.position += length;
+            if self.eat(")") {
                 return Ok(None);
             }
-            self.next_is(":");
+            self.eat(":");
         }
-        let inner = self.alternatives()?;
-        match self.next_is(")") {
+        let inner = self.parse_alternatives()?;
+        match self.eat(")") {
             true => Ok(Some(inner)),
             false => Err(error(open, "this bracket is never closed in the pattern")),
         }
     }
 
     /// `[…]`
-    fn class(&mut self) -> Result<(), ParseError> {
-        let open = self.at;
-        let never = || error(open, "this bracket is never closed in the pattern");
-        self.at += 1;
-        self.next_is("^");
+    fn parse_class(&mut self) -> Result<(), ParseError> {
+        let open = self.position;
+        let unclosed_error = || error(open, "this bracket is never closed in the pattern");
+        self.position += 1;
+        self.eat("^");
         let mut is_first = true;
         loop {
-            let next = self.peek().ok_or_else(never)?;
-            let at = self.at;
+            let next = self.peek().ok_or_else(unclosed_error)?;
+            let at = self.position;
             if next == ']' && !is_first {
-                self.at += 1;
+                self.position += 1;
                 return Ok(());
             }
             is_first = false;
@@ -246,18 +246,18 @@ impl Pattern<'_> {
                     let why = format!("there are no signs called `[:{name}:]`");
                     return Err(error(at, why));
                 }
-                self.at += name.len() + 4;
+                self.position += name.len() + 4;
                 continue;
             }
-            let Some(from) = self.sign_of_class()? else {
+            let Some(from) = self.parse_class_char()? else {
                 continue;
             };
-            let rest = &self.text[self.at..];
+            let rest = &self.text[self.position..];
             if rest.starts_with('-') && rest.len() > 1 && !rest.starts_with("-]") {
-                self.at += 1;
-                let to = self.sign_of_class()?;
+                self.position += 1;
+                let to = self.parse_class_char()?;
                 if to.is_none_or(|to| to < from) {
-                    let why = format!("`{}` goes backwards", &self.text[at..self.at]);
+                    let why = format!("`{}` goes backwards", &self.text[at..self.position]);
                     return Err(error(at, why));
                 }
             }
@@ -265,12 +265,12 @@ impl Pattern<'_> {
     }
 
     /// A sign between square brackets; none of a class of signs.
-    fn sign_of_class(&mut self) -> Result<Option<char>, ParseError> {
+    fn parse_class_char(&mut self) -> Result<Option<char>, ParseError> {
         match self.peek() {
-            Some('\\') if self.is_class() => self.escape().map(|_| None),
-            Some('\\') => self.character().map(Some),
+            Some('\\') if self.is_class() => self.parse_escape().map(|_| None),
+            Some('\\') => self.parse_escaped_char().map(Some),
             Some(sign) => {
-                self.at += sign.len_utf8();
+                self.position += sign.len_utf8();
                 Ok(Some(sign))
             }
             None => Ok(None),
@@ -279,11 +279,11 @@ impl Pattern<'_> {
 
     /// Whether the escape that is next stands for many signs.
     fn is_class(&self) -> bool {
-        self.text[self.at + 1..].starts_with(['d', 'D', 's', 'S', 'w', 'W', 'p', 'P'])
+        self.text[self.position + 1..].starts_with(['d', 'D', 's', 'S', 'w', 'W', 'p', 'P'])
     }
 
-    fn escape(&mut self) -> Result<Part, ParseError> {
-        let at = self.at;
+    fn parse_escape(&mut self) -> Result<Part, ParseError> {
+        let at = self.position;
         let rest = &self.text[at + 1..];
         let Some(kind) = rest.chars().next() else {
             return Err(error(at, "nothing stands behind the last backslash"));
@@ -297,32 +297,32 @@ impl Pattern<'_> {
             let braces = if rest[1..].starts_with('{') { 2 } else { 0 };
             let plain = name.trim_prefix('^');
             let is_script = plain.len() > 2 && plain.starts_with(|c: char| c.is_ascii_uppercase());
-            if !CATEGORIES.contains(&plain) && !is_script {
+            if !UNICODE_CATEGORIES.contains(&plain) && !is_script {
                 let why = format!("Unicode has no signs called `{plain}`");
                 return Err(error(at, why));
             }
-            self.at += 2 + name.len() + braces;
-            return Ok(SIGN);
+            self.position += 2 + name.len() + braces;
+            return Ok(SINGLE_CHAR);
         }
         let part = match kind {
-            'A' | 'z' | 'B' => PLACE,
+            'A' | 'z' | 'B' => ZERO_WIDTH,
             // Where no word is, none begins.
-            'b' | 'd' | 'D' | 's' | 'S' | 'w' | 'W' => SIGN,
+            'b' | 'd' | 'D' | 's' | 'S' | 'w' | 'W' => SINGLE_CHAR,
             'Q' => {
                 let quoted = &rest[1..];
                 let (length, end) = quoted.find("\\E").map_or((quoted.len(), 0), |at| (at, 2));
-                self.at += 2 + length + end;
-                return Ok(if length == 0 { PLACE } else { SIGN });
+                self.position += 2 + length + end;
+                return Ok(if length == 0 { ZERO_WIDTH } else { SINGLE_CHAR });
             }
-            _ => return self.character().map(|_| SIGN),
+            _ => return self.parse_escaped_char().map(|_| SINGLE_CHAR),
         };
-        self.at += 2;
+        self.position += 2;
         Ok(part)
     }
 
     /// A single sign behind a backslash.
-    fn character(&mut self) -> Result<char, ParseError> {
-        let at = self.at;
+    fn parse_escaped_char(&mut self) -> Result<char, ParseError> {
+        let at = self.position;
         let rest = &self.text[at + 1..];
         let refuse = || {
             let display: String = self.text[at..].chars().take(2).collect();
@@ -345,7 +345,7 @@ impl Pattern<'_> {
             _ => Some(kind).filter(char::is_ascii_punctuation),
         };
         if let Some(plain) = plain {
-            self.at += 2;
+            self.position += 2;
             return Ok(plain);
         }
         let (skip, length, radix) = match kind {
@@ -363,17 +363,17 @@ impl Pattern<'_> {
         let number = u32::from_str_radix(digits, radix).map_err(|_| refuse())?;
         let brace = usize::from(skip == 2);
         let sign = char::from_u32(number).ok_or_else(refuse)?;
-        self.at += 1 + skip + length + brace;
+        self.position += 1 + skip + length + brace;
         Ok(sign)
     }
 }
 
 impl Part {
     /// The same with what stands behind it.
-    fn add(&mut self, next: Option<Part>) {
+    fn concat(&mut self, next: Option<Part>) {
         if let Some(next) = next {
-            self.empty &= next.empty;
-            self.times = self.times.max(next.times);
+            self.matches_empty &= next.matches_empty;
+            self.repetitions = self.repetitions.max(next.repetitions);
         }
     }
 }

@@ -5,20 +5,20 @@ use crate::literal::Duration;
 
 impl Parser<'_> {
     /// Reads a selector after its name.
-    pub(super) fn selector(
+    pub(super) fn parse_selector(
         &mut self,
         name: Option<String>,
-        at: usize,
+        offset: usize,
     ) -> Result<Operand, ParseError> {
         let mut matchers = Vec::new();
         if self.peek() == Some('{') {
-            matchers = self.braces()?;
+            matchers = self.parse_matchers()?;
         }
         let named = matchers.iter().find(|matcher| matcher.label == "__name__");
         match (&name, named) {
             (Some(name), Some(again)) => {
                 let why = format!("the series is called `{name}` already");
-                return Err(error(again.at, why));
+                return Err(error(again.offset, why));
             }
             (None, _) if matchers.iter().all(Matcher::matches_empty) => {
                 let why = match matchers.is_empty() {
@@ -27,7 +27,7 @@ impl Parser<'_> {
                         "this selects everything: one condition has to ask for a label that is there"
                     }
                 };
-                return Err(error(at, why));
+                return Err(error(offset, why));
             }
             _ => {}
         }
@@ -35,54 +35,54 @@ impl Parser<'_> {
             name,
             matchers,
             range: None,
-            at,
+            offset,
         });
         Ok(Operand {
-            at,
+            offset,
             kind: Kind::InstantVector,
             form: Form::Selector,
         })
     }
 
-    fn braces(&mut self) -> Result<Vec<Matcher>, ParseError> {
-        let open = self.at;
-        self.at += 1;
+    fn parse_matchers(&mut self) -> Result<Vec<Matcher>, ParseError> {
+        let open = self.position;
+        self.position += 1;
         let mut matchers = Vec::new();
         loop {
             let next = self.peek();
-            let at = self.at;
+            let offset = self.position;
             match next {
                 Some('}') => {
-                    self.at += 1;
+                    self.position += 1;
                     return Ok(matchers);
                 }
                 Some('a'..='z' | 'A'..='Z' | '_') => {
-                    let label = self.identifier();
+                    let label = self.parse_identifier();
                     if let Some(colon) = label.find(':') {
-                        return Err(error(at + colon, "`:` is no part of a label"));
+                        return Err(error(offset + colon, "`:` is no part of a label"));
                     }
-                    matchers.push(self.matcher(label, at)?);
-                    self.divided()?;
+                    matchers.push(self.parse_matcher(label, offset)?);
+                    self.expect_comma()?;
                 }
                 // The name of the series, or a label with signs that words have not.
                 Some('"' | '\'' | '`') => {
-                    let name = self.string()?;
-                    self.newer(at, "names in quotes", "3.0");
+                    let name = self.parse_string()?;
+                    self.record_feature(offset, "names in quotes", "3.0");
                     matchers.push(match self.peek() {
                         Some(',' | '}') | None => Matcher {
                             label: "__name__".to_owned(),
-                            compares: MatchOp::Equal,
+                            op: MatchOp::Equal,
                             value: name,
-                            at,
-                            value_at: at + 1,
+                            offset,
+                            value_offset: offset + 1,
                         },
-                        Some(_) => self.matcher(name, at)?,
+                        Some(_) => self.parse_matcher(name, offset)?,
                     });
-                    self.divided()?;
+                    self.expect_comma()?;
                 }
                 Some(other) => {
                     let why = format!("a label is expected here, not `{other}`");
-                    return Err(error(at, why));
+                    return Err(error(offset, why));
                 }
                 None => return Err(error(open, "this brace is never closed")),
             }
@@ -90,69 +90,74 @@ impl Parser<'_> {
     }
 
     /// The comma behind a condition, unless it is the last one.
-    fn divided(&mut self) -> Result<(), ParseError> {
+    fn expect_comma(&mut self) -> Result<(), ParseError> {
         match self.peek() {
-            Some(',') => self.at += 1,
+            Some(',') => self.position += 1,
             Some('}') | None => {}
-            Some(_) => return Err(error(self.at, "`,` is missing between two conditions")),
+            Some(_) => {
+                return Err(error(
+                    self.position,
+                    "`,` is missing between two conditions",
+                ));
+            }
         }
         Ok(())
     }
 
-    fn matcher(&mut self, label: String, at: usize) -> Result<Matcher, ParseError> {
-        self.blank();
-        let rest = &self.text[self.at..];
-        let (compares, length) = if rest.starts_with("=~") {
+    fn parse_matcher(&mut self, label: String, offset: usize) -> Result<Matcher, ParseError> {
+        self.skip_whitespace();
+        let rest = &self.text[self.position..];
+        let (op, length) = if rest.starts_with("=~") {
             (MatchOp::Matches, 2)
         } else if rest.starts_with("!~") {
-            (MatchOp::MatchesNot, 2)
+            (MatchOp::NotMatches, 2)
         } else if rest.starts_with("!=") {
-            (MatchOp::Unequal, 2)
+            (MatchOp::NotEqual, 2)
         } else if rest.starts_with('=') {
             (MatchOp::Equal, 1)
         } else {
             let why = "a label is compared with `=`, `!=`, `=~` or `!~`";
-            return Err(error(self.at, why));
+            return Err(error(self.position, why));
         };
-        self.at += length;
+        self.position += length;
         if !matches!(self.peek(), Some('"' | '\'' | '`')) {
             let why = format!("`{label}` is compared with a string in quotes");
-            return Err(error(self.at, why));
+            return Err(error(self.position, why));
         }
-        let value_at = self.at + 1;
-        let value = self.string()?;
-        if matches!(compares, MatchOp::Matches | MatchOp::MatchesNot)
-            && let Err(wrong) = pattern::read(&value)
+        let value_offset = self.position + 1;
+        let value = self.parse_string()?;
+        if matches!(op, MatchOp::Matches | MatchOp::NotMatches)
+            && let Err(wrong) = pattern::parse_pattern(&value)
         {
             // Behind an escape the places in the text and in its value differ.
-            let as_written = self.text[value_at..].starts_with(&value);
-            let inside = if as_written { wrong.at } else { 0 };
-            return Err(error(value_at + inside, wrong.reason));
+            let as_written = self.text[value_offset..].starts_with(&value);
+            let inside = if as_written { wrong.offset } else { 0 };
+            return Err(error(value_offset + inside, wrong.reason));
         }
         Ok(Matcher {
             label,
-            compares,
+            op,
             value,
-            at,
-            value_at,
+            offset,
+            value_offset,
         })
     }
 
     /// Reads the suffixes of an operand: `[5m]`, `[1h:5m]`, `offset 5m`, `@ start()`.
-    pub(super) fn followed(&mut self, mut part: Operand) -> Result<Operand, ParseError> {
+    pub(super) fn parse_suffixes(&mut self, mut part: Operand) -> Result<Operand, ParseError> {
         let (mut is_moved, mut is_fixed) = (false, false);
         loop {
             let next = self.peek();
-            let at = self.at;
+            let at = self.position;
             if next == Some('[') {
-                part = self.range(part, is_moved || is_fixed)?;
+                part = self.parse_range(part, is_moved || is_fixed)?;
                 (is_moved, is_fixed) = (false, false);
                 continue;
             }
             let (word, is_set) = if next == Some('@') {
-                self.at += 1;
+                self.position += 1;
                 ("@", &mut is_fixed)
-            } else if self.next_is("offset") {
+            } else if self.eat_keyword("offset") {
                 ("offset", &mut is_moved)
             } else {
                 return Ok(part);
@@ -165,36 +170,36 @@ impl Parser<'_> {
                 return Err(error(at, format!("`{word}` stands here twice")));
             }
             match word {
-                "@" => self.timestamp()?,
-                _ => self.offset()?,
+                "@" => self.parse_timestamp()?,
+                _ => self.parse_offset()?,
             }
         }
     }
 
     /// `[5m]`, and `[1h:5m]` of a subquery.
-    fn range(&mut self, part: Operand, is_shifted: bool) -> Result<Operand, ParseError> {
-        let open = self.at;
+    fn parse_range(&mut self, part: Operand, is_shifted: bool) -> Result<Operand, ParseError> {
+        let open = self.position;
         if !self.text[open..].contains(']') {
             return Err(error(open, "this bracket is never closed"));
         }
-        self.at += 1;
-        let span = self.some_time()?;
+        self.position += 1;
+        let span = self.parse_nonzero_duration()?;
         let is_subquery = self.peek() == Some(':');
         if is_subquery {
-            self.at += 1;
+            self.position += 1;
             if self.peek() != Some(']') {
-                self.some_time()?;
+                self.parse_nonzero_duration()?;
             }
         }
         if self.peek() != Some(']') {
-            return Err(error(self.at, "`]` is missing after the duration"));
+            return Err(error(self.position, "`]` is missing after the duration"));
         }
-        self.at += 1;
+        self.position += 1;
         match (self.selectors.last_mut(), is_subquery) {
             (_, true) if part.kind != Kind::InstantVector => {
                 let actual_kind = part.kind.label();
                 let why = format!("a subquery needs series, not a {actual_kind}");
-                return Err(error(part.at, why));
+                return Err(error(part.offset, why));
             }
             (_, true) => {}
             (_, false) if part.form == Form::Selector && is_shifted => {
@@ -205,17 +210,17 @@ impl Parser<'_> {
             (_, false) => return Err(error(open, "a result has no samples; write `[5m:1m]`")),
         }
         Ok(Operand {
-            at: part.at,
+            offset: part.offset,
             kind: Kind::RangeVector,
             form: Form::Ranged,
         })
     }
 
     /// A duration in which some time passes.
-    fn some_time(&mut self) -> Result<Duration, ParseError> {
-        self.blank();
-        let at = self.at;
-        let seconds = self.seconds("a duration")?;
+    fn parse_nonzero_duration(&mut self) -> Result<Duration, ParseError> {
+        self.skip_whitespace();
+        let at = self.position;
+        let seconds = self.parse_seconds("a duration")?;
         if seconds == 0.0 {
             return Err(error(
                 at,
@@ -225,34 +230,34 @@ impl Parser<'_> {
         Ok(Duration::millis((seconds * 1000.0).max(1.0) as u64))
     }
 
-    fn offset(&mut self) -> Result<(), ParseError> {
+    fn parse_offset(&mut self) -> Result<(), ParseError> {
         if matches!(self.peek(), Some('+' | '-')) {
-            self.at += 1;
-            self.blank();
+            self.position += 1;
+            self.skip_whitespace();
         }
-        self.seconds("a duration").map(|_| ())
+        self.parse_seconds("a duration").map(|_| ())
     }
 
     /// The moment behind `@`.
-    fn timestamp(&mut self) -> Result<(), ParseError> {
+    fn parse_timestamp(&mut self) -> Result<(), ParseError> {
         let why = "`@` is followed by a Unix timestamp, `start()` or `end()`";
         for word in ["start", "end"] {
-            if self.next_is(word) {
-                self.open(word)?;
+            if self.eat_keyword(word) {
+                self.expect_open_paren(word)?;
                 if self.peek() != Some(')') {
-                    return Err(error(self.at, why));
+                    return Err(error(self.position, why));
                 }
-                self.at += 1;
+                self.position += 1;
                 return Ok(());
             }
         }
         if matches!(self.peek(), Some('+' | '-')) {
-            self.at += 1;
+            self.position += 1;
         }
         match self.peek() {
-            Some('0'..='9' | '.') => self.seconds("a number").map(|_| ()),
-            None => Err(error(self.at, "something is missing at the end")),
-            Some(_) => Err(error(self.at, why)),
+            Some('0'..='9' | '.') => self.parse_seconds("a number").map(|_| ()),
+            None => Err(error(self.position, "something is missing at the end")),
+            Some(_) => Err(error(self.position, why)),
         }
     }
 }
@@ -260,12 +265,12 @@ impl Parser<'_> {
 impl Matcher {
     /// Whether series without the label fulfil it.
     fn matches_empty(&self) -> bool {
-        let matches = || pattern::read(&self.value).unwrap_or(true);
-        match self.compares {
+        let matches = || pattern::parse_pattern(&self.value).unwrap_or(true);
+        match self.op {
             MatchOp::Equal => self.value.is_empty(),
-            MatchOp::Unequal => !self.value.is_empty(),
+            MatchOp::NotEqual => !self.value.is_empty(),
             MatchOp::Matches => matches(),
-            MatchOp::MatchesNot => !matches(),
+            MatchOp::NotMatches => !matches(),
         }
     }
 }

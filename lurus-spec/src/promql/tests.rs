@@ -1,20 +1,23 @@
 //! Tests of what an expression asks for. Of each that is read or refused here, `promtool check rules` says the same.
 
 use super::keywords::{FUNCTIONS, LastArgument};
-use super::{MatchOp, calls, duration, read};
+use super::{MatchOp, parse, parse_duration, sample_calls};
 use crate::literal::Duration;
 
 #[track_caller]
 fn names(expression: &str) -> Vec<String> {
-    let query = read(expression).unwrap_or_else(|why| panic!("{expression}: {why:?}"));
-    let series = query.selectors.iter().map(|selector| selector.series());
+    let query = parse(expression).unwrap_or_else(|why| panic!("{expression}: {why:?}"));
+    let series = query
+        .selectors
+        .iter()
+        .map(|selector| selector.series_name());
     series.map(|name| name.unwrap_or("{}").to_owned()).collect()
 }
 
 #[track_caller]
-fn refused(expression: &str, at: usize, why: &str) {
-    let error = read(expression).expect_err(expression);
-    assert_eq!(error.at, at, "{expression}: {}", error.reason);
+fn parse_error(expression: &str, at: usize, why: &str) {
+    let error = parse(expression).expect_err(expression);
+    assert_eq!(error.offset, at, "{expression}: {}", error.reason);
     assert!(error.reason.contains(why), "{expression}: {}", error.reason);
 }
 
@@ -52,132 +55,138 @@ fn series_are_found_among_words() {
 
 #[test]
 fn parts_have_their_places() {
-    let query = read(r#"rate(x{a="b", c=~"d\"e"}[90s]) > 1"#).unwrap();
+    let query = parse(r#"rate(x{a="b", c=~"d\"e"}[90s]) > 1"#).unwrap();
     let [selector] = &query.selectors[..] else {
         panic!("one selector")
     };
-    assert_eq!((selector.at, selector.range), (5, Some(Duration::secs(90))));
+    assert_eq!(
+        (selector.offset, selector.range),
+        (5, Some(Duration::secs(90)))
+    );
     let [first, second] = &selector.matchers[..] else {
         panic!("two matchers")
     };
-    assert_eq!((first.at, first.compares), (7, MatchOp::Equal));
-    assert_eq!((second.at, second.value.as_str()), (14, "d\"e"));
+    assert_eq!((first.offset, first.op), (7, MatchOp::Equal));
+    assert_eq!((second.offset, second.value.as_str()), (14, "d\"e"));
 }
 
 #[test]
 fn an_error_in_an_expression_is_reported_at_its_place() {
-    refused("", 0, "missing at the end");
-    refused("sum(up", 3, "never closed");
-    refused("up)", 2, "closes nothing");
-    refused("up{job=\"a}", 7, "never closed");
-    refused("up{job=\"a\"", 2, "never closed");
-    refused("up{job=a}", 7, "in quotes");
-    refused("up{job==\"a\"}", 7, "in quotes");
-    refused("up{job \"a\"}", 7, "compared with");
-    refused("up{a=\"1\" b=\"2\"}", 9, "`,` is missing");
-    refused("up{,}", 3, "a label is expected");
-    refused("up{a:b=\"c\"}", 4, "no part of a label");
-    refused("up{a=\"\\.\"}", 6, "no escape");
-    refused("up{a=\"\\'\"}", 6, "no escape");
-    refused("up down", 3, "an operator is missing");
-    refused("up 1", 3, "an operator is missing");
-    refused("up = 1", 3, "`==`");
-    refused("up ! 1", 3, "`!=`");
-    refused("> 1", 0, "missing before `>`");
-    refused("up > ", 5, "missing at the end");
-    refused("rates(up[5m])", 0, "did you mean `rate`");
-    refused("Rate(up[5m])", 0, "did you mean `rate`");
-    refused("sum by job (up)", 7, "`(` is missing");
-    refused("sum by (job) up", 13, "`(` is missing");
-    refused("sum by (job", 7, "never closed");
-    refused("sum by (job+) (up)", 11, "not part of a label");
-    refused("sum by (job host) (up)", 12, "`,` is missing");
-    refused("up by (job)", 3, "belongs to an aggregation");
-    refused("[5m]", 0, "follows the series");
-    refused("(up, up)", 3, "arguments");
-    refused("()", 1, "missing before `)`");
-    refused("rate(, up)", 5, "missing before `,`");
-    refused("rate(up[5m],)", 12, "missing before `)`");
-    refused("and up", 0, "missing before `and`");
-    refused("on (a) up", 0, "missing before `on`");
-    refused("up \u{e9}", 3, "means nothing");
-    refused("5x", 0, "not a number");
-    refused("up > 5m1h", 5, "`5m1h` is not a number");
-    refused("up > 1__0", 5, "not a number");
-    refused("up{a=\"\u{fffd}\"}", 6, "no letter");
+    parse_error("", 0, "missing at the end");
+    parse_error("sum(up", 3, "never closed");
+    parse_error("up)", 2, "closes nothing");
+    parse_error("up{job=\"a}", 7, "never closed");
+    parse_error("up{job=\"a\"", 2, "never closed");
+    parse_error("up{job=a}", 7, "in quotes");
+    parse_error("up{job==\"a\"}", 7, "in quotes");
+    parse_error("up{job \"a\"}", 7, "compared with");
+    parse_error("up{a=\"1\" b=\"2\"}", 9, "`,` is missing");
+    parse_error("up{,}", 3, "a label is expected");
+    parse_error("up{a:b=\"c\"}", 4, "no part of a label");
+    parse_error("up{a=\"\\.\"}", 6, "no escape");
+    parse_error("up{a=\"\\'\"}", 6, "no escape");
+    parse_error("up down", 3, "an operator is missing");
+    parse_error("up 1", 3, "an operator is missing");
+    parse_error("up = 1", 3, "`==`");
+    parse_error("up ! 1", 3, "`!=`");
+    parse_error("> 1", 0, "missing before `>`");
+    parse_error("up > ", 5, "missing at the end");
+    parse_error("rates(up[5m])", 0, "did you mean `rate`");
+    parse_error("Rate(up[5m])", 0, "did you mean `rate`");
+    parse_error("sum by job (up)", 7, "`(` is missing");
+    parse_error("sum by (job) up", 13, "`(` is missing");
+    parse_error("sum by (job", 7, "never closed");
+    parse_error("sum by (job+) (up)", 11, "not part of a label");
+    parse_error("sum by (job host) (up)", 12, "`,` is missing");
+    parse_error("up by (job)", 3, "belongs to an aggregation");
+    parse_error("[5m]", 0, "follows the series");
+    parse_error("(up, up)", 3, "arguments");
+    parse_error("()", 1, "missing before `)`");
+    parse_error("rate(, up)", 5, "missing before `,`");
+    parse_error("rate(up[5m],)", 12, "missing before `)`");
+    parse_error("and up", 0, "missing before `and`");
+    parse_error("on (a) up", 0, "missing before `on`");
+    parse_error("up \u{e9}", 3, "means nothing");
+    parse_error("5x", 0, "not a number");
+    parse_error("up > 5m1h", 5, "`5m1h` is not a number");
+    parse_error("up > 1__0", 5, "not a number");
+    parse_error("up{a=\"\u{fffd}\"}", 6, "no letter");
     let deep = "(".repeat(100_000);
-    refused(&deep, 200, "nested");
+    parse_error(&deep, 200, "nested");
 }
 
 #[test]
 fn functions_are_held_to_what_they_take() {
-    refused("rate(up)", 5, "`rate` needs a range; write `…[5m]`");
-    refused(
+    parse_error("rate(up)", 5, "`rate` needs a range; write `…[5m]`");
+    parse_error(
         "rate(sum(up))",
         5,
         "put it around the series: `rate(…[5m])`",
     );
-    refused("abs(up[5m])", 4, "an instant vector");
-    refused("vector(up)", 7, "`scalar(…)`");
-    refused("scalar(1)", 7, "this is a number");
-    refused("clamp(up, 1)", 0, "takes 3 arguments, and here are 2");
-    refused("round(up, 1, 2)", 0, "at most 2 arguments");
-    refused("label_join(up, \"a\")", 0, "at least 3 arguments");
-    refused("label_join(up, \"a\", \"b\", c)", 25, "a text in quotes");
-    refused("sum(1)", 4, "this is a number");
-    refused("topk(up)", 0, "takes 2 arguments");
-    refused("topk(\"a\", up)", 5, "takes a number");
-    refused("count_values(a, up)", 13, "a text in quotes");
+    parse_error("abs(up[5m])", 4, "an instant vector");
+    parse_error("vector(up)", 7, "`scalar(…)`");
+    parse_error("scalar(1)", 7, "this is a number");
+    parse_error("clamp(up, 1)", 0, "takes 3 arguments, and here are 2");
+    parse_error("round(up, 1, 2)", 0, "at most 2 arguments");
+    parse_error("label_join(up, \"a\")", 0, "at least 3 arguments");
+    parse_error("label_join(up, \"a\", \"b\", c)", 25, "a text in quotes");
+    parse_error("sum(1)", 4, "this is a number");
+    parse_error("topk(up)", 0, "takes 2 arguments");
+    parse_error("topk(\"a\", up)", 5, "takes a number");
+    parse_error("count_values(a, up)", 13, "a text in quotes");
     for right in [
         "round(up)",
         "hour()",
         "label_join(up, 'a', 'b')",
         "topk(3, up)",
     ] {
-        assert!(read(right).is_ok(), "{right}");
+        assert!(parse(right).is_ok(), "{right}");
     }
 }
 
 #[test]
 fn operators_are_held_to_what_they_take() {
-    refused("up[5m] > 1", 0, "`>` takes no range");
-    refused("up == \"a\"", 6, "`==` takes no text");
-    refused("1 > 2", 2, "`> bool`");
-    refused("up + bool 1", 3, "belongs to a comparison");
-    refused("up or 0", 6, "write `vector(…)`");
-    refused("-up[5m]", 1, "has no sign");
-    refused("up + on (job) 1", 3, "matched between series only");
-    refused("up * group_left up", 5, "stands behind `on (…)`");
-    refused("up or on (job) group_left up", 3, "groups nothing");
-    refused("up * on (a) group_left (a) up", 3, "`a` is matched already");
-    refused("up * on (a) group_left (a + b)", 26, "not part of a label");
+    parse_error("up[5m] > 1", 0, "`>` takes no range");
+    parse_error("up == \"a\"", 6, "`==` takes no text");
+    parse_error("1 > 2", 2, "`> bool`");
+    parse_error("up + bool 1", 3, "belongs to a comparison");
+    parse_error("up or 0", 6, "write `vector(…)`");
+    parse_error("-up[5m]", 1, "has no sign");
+    parse_error("up + on (job) 1", 3, "matched between series only");
+    parse_error("up * group_left up", 5, "stands behind `on (…)`");
+    parse_error("up or on (job) group_left up", 3, "groups nothing");
+    parse_error("up * on (a) group_left (a) up", 3, "`a` is matched already");
+    parse_error("up * on (a) group_left (a + b)", 26, "not part of a label");
     // Powers are done first, and from the right.
     for right in ["-2 ^ 2 > bool 1", "2 ^ 3 ^ up", "1 + 1 > bool 1 == up"] {
-        assert!(read(right).is_ok(), "{right}");
+        assert!(parse(right).is_ok(), "{right}");
     }
-    assert_eq!(read("-2 ^ 2").unwrap().value_type, super::Kind::Scalar);
+    assert_eq!(parse("-2 ^ 2").unwrap().value_type, super::Kind::Scalar);
     assert_eq!(
-        read("up > 2 ^ 2").unwrap().value_type,
+        parse("up > 2 ^ 2").unwrap().value_type,
         super::Kind::InstantVector
     );
-    assert_eq!(read("up[5m]").unwrap().value_type, super::Kind::RangeVector);
+    assert_eq!(
+        parse("up[5m]").unwrap().value_type,
+        super::Kind::RangeVector
+    );
 }
 
 #[test]
 fn ranges_and_offsets_follow_a_series() {
-    refused("rate(up[5m)", 7, "never closed");
-    refused("rate(up[0s])", 8, "no time passes");
-    refused("up[5m1h]", 3, "not a duration");
-    refused("up[5m 5m]", 6, "`]` is missing");
-    refused("rate(sum(up)[5m])", 12, "no samples");
-    refused("(up)[5m]", 4, "no samples");
-    refused("rate(up offset 5m [5m])", 18, "before `offset`");
-    refused("sum(up) offset 5m", 8, "directly follows a series");
-    refused("up offset 5m offset 5m", 13, "twice");
-    refused("up[5m][1h:5m]", 0, "not a range");
-    refused("up offset five", 10, "not a duration");
-    refused("up @", 4, "missing at the end");
-    refused("up @ (5)", 5, "`start()`");
+    parse_error("rate(up[5m)", 7, "never closed");
+    parse_error("rate(up[0s])", 8, "no time passes");
+    parse_error("up[5m1h]", 3, "not a duration");
+    parse_error("up[5m 5m]", 6, "`]` is missing");
+    parse_error("rate(sum(up)[5m])", 12, "no samples");
+    parse_error("(up)[5m]", 4, "no samples");
+    parse_error("rate(up offset 5m [5m])", 18, "before `offset`");
+    parse_error("sum(up) offset 5m", 8, "directly follows a series");
+    parse_error("up offset 5m offset 5m", 13, "twice");
+    parse_error("up[5m][1h:5m]", 0, "not a range");
+    parse_error("up offset five", 10, "not a duration");
+    parse_error("up @", 4, "missing at the end");
+    parse_error("up @ (5)", 5, "`start()`");
     for right in [
         "up[5m:1m] offset -5m",
         "up @ -5 offset 1h",
@@ -189,18 +198,18 @@ fn ranges_and_offsets_follow_a_series() {
         "up offset +5m",
         "up @ 5m",
     ] {
-        assert!(read(right).is_ok(), "{right}");
+        assert!(parse(right).is_ok(), "{right}");
     }
 }
 
 #[test]
 fn a_selector_says_what_it_selects() {
-    refused("{}", 0, "selects everything");
-    refused("{job=~\".*\"}", 0, "selects everything");
-    refused("{job!=\"a\"}", 0, "selects everything");
-    refused("up{__name__=\"down\"}", 3, "called `up` already");
+    parse_error("{}", 0, "selects everything");
+    parse_error("{job=~\".*\"}", 0, "selects everything");
+    parse_error("{job!=\"a\"}", 0, "selects everything");
+    parse_error("up{__name__=\"down\"}", 3, "called `up` already");
     for right in ["{job!=\"\"}", "{job=~\".+\"}", "{job!~\"a*\"}", "up{}"] {
-        assert!(read(right).is_ok(), "{right}");
+        assert!(parse(right).is_ok(), "{right}");
     }
 }
 
@@ -225,7 +234,7 @@ fn patterns_are_those_of_the_server() {
         ("\\Z", 0, "means nothing"),
         ("a\\", 1, "last backslash"),
     ] {
-        refused(&format!("up{{a=~`{pattern}`}}"), 7 + at, why);
+        parse_error(&format!("up{{a=~`{pattern}`}}"), 7 + at, why);
     }
     for pattern in [
         "5..|4[0-9]{2}",
@@ -241,10 +250,10 @@ fn patterns_are_those_of_the_server() {
         "^()*$",
     ] {
         let text = format!("up{{a=~`{pattern}`}}");
-        assert!(read(&text).is_ok(), "{pattern}: {:?}", read(&text));
+        assert!(parse(&text).is_ok(), "{pattern}: {:?}", parse(&text));
     }
     // Where the text has escapes, its beginning is the place.
-    refused("up{a=~\"\\\\d(\"}", 7, "never closed");
+    parse_error("up{a=~\"\\\\d(\"}", 7, "never closed");
 }
 
 #[test]
@@ -255,20 +264,20 @@ fn names_in_quotes_may_have_any_character() {
         ["up"]
     );
     assert_eq!(names("a * on ('b.c') group_left (`d.e`) f"), ["a", "f"]);
-    refused("up{\"down\"}", 3, "called `up` already");
-    refused("{\"a\" b}", 5, "compared with");
-    refused("sum by (\"\") (up)", 8, "is empty");
-    refused("sum by (a \"b\") (up)", 10, "`,` is missing");
+    parse_error("up{\"down\"}", 3, "called `up` already");
+    parse_error("{\"a\" b}", 5, "compared with");
+    parse_error("sum by (\"\") (up)", 8, "is empty");
+    parse_error("sum by (a \"b\") (up)", 10, "`,` is missing");
 }
 
 /// What the pinned release does not have, or an older one, is known with its place.
 #[test]
 fn parts_that_came_or_went_are_told() {
     let told = |expression: &str| -> Vec<String> {
-        let features = read(expression).expect(expression).features.into_iter();
+        let features = parse(expression).expect(expression).features.into_iter();
         let told = features.map(|feature| {
             let (since, until) = (feature.since, feature.until);
-            format!("{}: {} {since:?} {until:?}", feature.at, feature.name)
+            format!("{}: {} {since:?} {until:?}", feature.offset, feature.name)
         });
         told.collect()
     };
@@ -284,41 +293,45 @@ fn parts_that_came_or_went_are_told() {
             "10: durations as numbers Some(\"2.54\") None"
         ]
     );
-    refused("sort_by_label(up, \"a\")", 0, "without a flag");
-    refused("limitk(3, up)", 0, "without a flag");
+    parse_error("sort_by_label(up, \"a\")", 0, "without a flag");
+    parse_error("limitk(3, up)", 0, "without a flag");
 }
 
 #[test]
 fn no_text_makes_it_panic() {
     use proptest::prelude::*;
     proptest!(|(text in "([a-z(){}\\[\\]\"'`=~!<>+:,.@# \\\\0-9\u{e9}\u{1F600}\n]|=~`|x\\{a){0,40}")| {
-        if let Err(error) = read(&text) {
-            prop_assert!(text.is_char_boundary(error.at));
+        if let Err(error) = parse(&text) {
+            prop_assert!(text.is_char_boundary(error.offset));
         }
     });
 }
 
 #[test]
 fn spans_of_time_are_added() {
-    assert_eq!(duration("1h30m", 0).unwrap(), Duration::secs(5400));
-    assert_eq!(duration("1w", 0).unwrap(), Duration::secs(604_800));
-    assert_eq!(duration("500ms", 0).unwrap(), Duration::millis(500));
+    assert_eq!(parse_duration("1h30m", 0).unwrap(), Duration::secs(5400));
+    assert_eq!(parse_duration("1w", 0).unwrap(), Duration::secs(604_800));
+    assert_eq!(parse_duration("500ms", 0).unwrap(), Duration::millis(500));
     for invalid in ["", "5", "m", "5x", "-5m", "1.5h", "5m1h", "5m5m", "300y"] {
-        assert_eq!(duration(invalid, 7).unwrap_err().at, 7, "{invalid}");
+        assert_eq!(
+            parse_duration(invalid, 7).unwrap_err().offset,
+            7,
+            "{invalid}"
+        );
     }
 }
 
 #[test]
 fn every_function_is_found() {
     assert!(FUNCTIONS.is_sorted_by_key(|function| function.name));
-    for (call, function) in calls().zip(FUNCTIONS) {
-        assert!(read(&call).is_ok(), "{call}");
-        let is_needed =
-            matches!(function.last, LastArgument::Required) && !function.parameters.is_empty();
+    for (call, function) in sample_calls().zip(FUNCTIONS) {
+        assert!(parse(&call).is_ok(), "{call}");
+        let is_needed = matches!(function.last_argument, LastArgument::Required)
+            && !function.parameters.is_empty();
         let cut = call
             .rfind(", ")
             .or_else(|| call.rfind('(').map(|at| at + 1));
         let shorter = format!("{})", &call[..cut.expect("a bracket")]);
-        assert_eq!(read(&shorter).is_err(), is_needed, "{shorter}");
+        assert_eq!(parse(&shorter).is_err(), is_needed, "{shorter}");
     }
 }

@@ -7,7 +7,8 @@
 //! The form is that of cargo's reference, chapter "External tools", and of rustc's chapter "JSON output".
 
 use lurus_report::{
-    Code, Diagnostic, Label, LabelKind, Report, Severity, Sources, Style, render_one, underline,
+    Code, Diagnostic, Label, LabelKind, Report, Severity, Sources, Style, render_one,
+    underline_range,
 };
 use serde_json::{Value, json};
 
@@ -62,12 +63,12 @@ fn message(
         .collect();
     let more = finding
         .code
-        .map(|code| child("note", &format!("more: cargo xtask explain {code}")));
+        .map(|code| child_message("note", &format!("more: cargo xtask explain {code}")));
     let children: Vec<Value> = finding
         .notes
         .iter()
-        .map(|note| child("note", note))
-        .chain(finding.help.iter().map(|help| child("help", help)))
+        .map(|note| child_message("note", note))
+        .chain(finding.help.iter().map(|help| child_message("help", help)))
         .chain(more)
         .collect();
     let level = match finding.severity {
@@ -101,7 +102,7 @@ fn message(
 }
 
 /// A note or a help text: a message without a place of its own.
-fn child(level: &str, text: &str) -> Value {
+fn child_message(level: &str, text: &str) -> Value {
     json!({
         "children": [],
         "code": null,
@@ -121,7 +122,7 @@ fn span(label: &Label, is_primary: bool, sources: &mut Sources<'_>) -> Value {
     let found = sources.lines(&origin.file, origin.line, origin.line);
     let (bytes, column_end, text) = match found.as_deref() {
         Some([line, ..]) => {
-            let underlined = underline(line.text, origin);
+            let underlined = underline_range(line.text, origin);
             let end = column.saturating_add(line.text[underlined.clone()].chars().count());
             let text = json!([{
                 "highlight_end": end,
@@ -129,7 +130,7 @@ fn span(label: &Label, is_primary: bool, sources: &mut Sources<'_>) -> Value {
                 "text": line.text,
             }]);
             (
-                line.begin + underlined.start..line.begin + underlined.end,
+                line.start_offset + underlined.start..line.start_offset + underlined.end,
                 end,
                 text,
             )
@@ -167,13 +168,13 @@ mod tests {
         library_path: "/home/me/clusters/spec/lib.rs",
     };
 
-    /// What `cargo check --message-format=json` of Rust 1.95 wrote of [`REAL_SOURCE`], without its long texts.
-    const REAL: &str = r#"{"reason":"compiler-message","package_id":"path+file:///home/me/j#0.1.0","manifest_path":"/home/me/j/Cargo.toml","target":{"kind":["lib"],"crate_types":["lib"],"name":"j","src_path":"/home/me/j/src/lib.rs","edition":"2024","doc":true,"doctest":true,"test":true},"message":{"rendered":"","$message_type":"diagnostic","children":[],"level":"error","message":"mismatched types","spans":[{"byte_end":55,"byte_start":53,"column_end":24,"column_start":23,"expansion":null,"file_name":"src/lib.rs","is_primary":true,"label":"expected `u8`, found `&str`","line_end":3,"line_start":3,"suggested_replacement":null,"suggestion_applicability":null,"text":[{"highlight_end":24,"highlight_start":23,"text":"    let é = \"x\"; take(é);"}]},{"byte_end":52,"byte_start":48,"column_end":22,"column_start":18,"expansion":null,"file_name":"src/lib.rs","is_primary":false,"label":"arguments to this function are incorrect","line_end":3,"line_start":3,"suggested_replacement":null,"suggestion_applicability":null,"text":[{"highlight_end":22,"highlight_start":18,"text":"    let é = \"x\"; take(é);"}]}],"code":{"code":"E0308","explanation":""}}}"#;
-    const REAL_SOURCE: &str =
+    /// What `cargo check --message-format=json` of Rust 1.95 wrote of [`CARGO_SOURCE`], without its long texts.
+    const CARGO_OUTPUT: &str = r#"{"reason":"compiler-message","package_id":"path+file:///home/me/j#0.1.0","manifest_path":"/home/me/j/Cargo.toml","target":{"kind":["lib"],"crate_types":["lib"],"name":"j","src_path":"/home/me/j/src/lib.rs","edition":"2024","doc":true,"doctest":true,"test":true},"message":{"rendered":"","$message_type":"diagnostic","children":[],"level":"error","message":"mismatched types","spans":[{"byte_end":55,"byte_start":53,"column_end":24,"column_start":23,"expansion":null,"file_name":"src/lib.rs","is_primary":true,"label":"expected `u8`, found `&str`","line_end":3,"line_start":3,"suggested_replacement":null,"suggestion_applicability":null,"text":[{"highlight_end":24,"highlight_start":23,"text":"    let é = \"x\"; take(é);"}]},{"byte_end":52,"byte_start":48,"column_end":22,"column_start":18,"expansion":null,"file_name":"src/lib.rs","is_primary":false,"label":"arguments to this function are incorrect","line_end":3,"line_start":3,"suggested_replacement":null,"suggestion_applicability":null,"text":[{"highlight_end":22,"highlight_start":18,"text":"    let é = \"x\"; take(é);"}]}],"code":{"code":"E0308","explanation":""}}}"#;
+    const CARGO_SOURCE: &str =
         "fn take(_: u8) {}\nfn main() {\n    let é = \"x\"; take(é);\n    let unused = 1;\n}\n";
 
     fn source(file: &str) -> Option<String> {
-        (file == "src/lib.rs").then(|| REAL_SOURCE.to_owned())
+        (file == "src/lib.rs").then(|| CARGO_SOURCE.to_owned())
     }
 
     fn parsed(finding: Diagnostic) -> Value {
@@ -188,7 +189,7 @@ mod tests {
 
     #[test]
     fn a_message_has_the_form_of_rustc() {
-        let real: Value = serde_json::from_str(REAL).unwrap();
+        let real: Value = serde_json::from_str(CARGO_OUTPUT).unwrap();
         let finding = Diagnostic::error(Code::new("L0204"), "mismatched types")
             .primary(
                 Origin::at("src/lib.rs", 3, 23),

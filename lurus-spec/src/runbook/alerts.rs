@@ -9,7 +9,7 @@ use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
 use crate::plan::{Procedure, ProcedureKind};
 use crate::product::prometheus::federation_rules;
-use crate::runbook::blocks::{chapter, sentence};
+use crate::runbook::blocks::{anchored_heading, sentence};
 use crate::runbook::pages::{Page, PageContext};
 use crate::runbook::{Facts, TargetPages};
 
@@ -34,7 +34,9 @@ impl Alerts {
         let mut sections: BTreeMap<String, Vec<Entry>> = BTreeMap::new();
         for group in groups.chain(&federation) {
             for alert in &group.alerts {
-                let entries = sections.entry(group.section_of(&alert.name)).or_default();
+                let entries = sections
+                    .entry(group.section_anchor(&alert.name))
+                    .or_default();
                 // A component with several jobs has the same alert for each.
                 if entries.iter().all(|entry| entry.name != alert.name) {
                     entries.push(Entry {
@@ -50,20 +52,23 @@ impl Alerts {
     }
 
     /// Removes the alerts that link to a procedure, and returns their list.
-    pub(super) fn take(&mut self, sheet: &PageContext<'_>, anchor: &str) -> Option<Block> {
+    pub(super) fn take(&mut self, context: &PageContext<'_>, anchor: &str) -> Option<Block> {
         let entries = self.0.remove(anchor)?;
-        let items = entries.iter().map(|entry| entry.line(sheet));
+        let items = entries.iter().map(|entry| entry.line(context));
         Some(Block::List(items.collect()))
     }
 
     /// Sections for the alerts that have no procedure on this page.
-    pub(super) fn into_sections(self, sheet: &PageContext<'_>) -> Vec<Block> {
+    pub(super) fn into_sections(self, context: &PageContext<'_>) -> Vec<Block> {
         let mut blocks = Vec::new();
         for (anchor, entries) in self.0 {
             let names = Vec::from_iter(entries.iter().map(|entry| entry.name.as_str()));
-            blocks.push(chapter(&anchor, &names.join(sheet.phrases.comma)));
+            blocks.push(anchored_heading(
+                &anchor,
+                &names.join(context.phrases.comma),
+            ));
             let items = entries.iter().map(|entry| {
-                Markdown::joined([entry.line(sheet), Markdown::text(&entry.action)], ". ")
+                Markdown::joined([entry.line(context), Markdown::text(&entry.action)], ". ")
             });
             blocks.push(Block::List(items.collect()));
         }
@@ -72,9 +77,9 @@ impl Alerts {
 }
 
 impl Entry {
-    fn line(&self, sheet: &PageContext<'_>) -> Markdown {
+    fn line(&self, context: &PageContext<'_>) -> Markdown {
         let (name, summary) = (Markdown::code(&self.name), Markdown::text(&self.summary));
-        let (alert, colon) = (sheet.phrases.alert, sheet.phrases.colon);
+        let (alert, colon) = (context.phrases.alert, context.phrases.colon);
         Markdown::raw(format!(
             "{alert} {name} ({}){colon}{summary}",
             self.severity
@@ -83,12 +88,12 @@ impl Entry {
 }
 
 /// Every alert with a link to its section. `Prometheus::runbooks` links to these anchors in a copy of the front page.
-pub(super) fn index(
-    sheet: &PageContext<'_>,
+pub(super) fn alert_index(
+    context: &PageContext<'_>,
     part: &TargetPages<'_>,
     components: &[&Name],
 ) -> Vec<Block> {
-    let phrases = sheet.phrases;
+    let phrases = context.phrases;
     let mut items = Vec::new();
     for &component in components {
         let page = Page::Component(part.target.name(), component);
@@ -97,7 +102,7 @@ pub(super) fn index(
             .flat_map(|kind| part.procedures(component, kind))
             .map(|(_, one)| (Procedure::anchor(&one.id), phrases.localize(&one.title)))
             .collect();
-        for (section, entries) in Alerts::of(sheet.facts, component).0 {
+        for (section, entries) in Alerts::of(context.facts, component).0 {
             for Entry { name, summary, .. } in entries {
                 let title = titles.get(&section);
                 let title = title.map_or_else(|| Markdown::text(summary), Markdown::raw);
@@ -107,7 +112,7 @@ pub(super) fn index(
                     Markdown::anchor(name.to_lowercase()),
                     Markdown::code(&name),
                     phrases.colon,
-                    title.link(sheet.anchor_url(page, &section))
+                    title.link(context.anchor_url(page, &section))
                 )));
             }
         }
@@ -115,8 +120,11 @@ pub(super) fn index(
     if items.is_empty() {
         return Vec::new();
     }
-    let mut blocks = vec![chapter("alerts", phrases.alerts), Block::List(items)];
-    let mut declared = sheet.facts.checked.declarations.values();
+    let mut blocks = vec![
+        anchored_heading("alerts", phrases.alerts),
+        Block::List(items),
+    ];
+    let mut declared = context.facts.checked.declarations.values();
     if declared.any(|declared| !declared.custom_rules.is_empty()) {
         blocks.push(sentence(phrases.custom_alerts));
     }

@@ -6,7 +6,7 @@ use crate::markdown::{Block, Markdown};
 use crate::runbook::phrases::Phrases;
 
 /// Names in a sentence or a cell.
-pub(super) fn names<T: Display>(phrases: &Phrases, names: &[T]) -> Markdown {
+pub(super) fn name_list<T: Display>(phrases: &Phrases, names: &[T]) -> Markdown {
     Markdown::joined(names.iter().map(Markdown::text), phrases.comma)
 }
 
@@ -16,7 +16,7 @@ pub(super) fn item_with_names<T: Display>(title: &str, names: &[T]) -> Markdown 
     Markdown::joined(title.chain(names.iter().map(Markdown::code)), "\n  ")
 }
 
-pub(super) fn head<const N: usize>(texts: [&str; N]) -> Vec<Markdown> {
+pub(super) fn table_header<const N: usize>(texts: [&str; N]) -> Vec<Markdown> {
     texts.iter().map(Markdown::text).collect()
 }
 
@@ -25,7 +25,7 @@ pub(super) fn heading(level: usize, text: &str) -> Block {
 }
 
 /// A heading that links lead to.
-pub(super) fn chapter(place: &str, text: &str) -> Block {
+pub(super) fn anchored_heading(place: &str, text: &str) -> Block {
     let title = [Markdown::anchor(place), Markdown::text(text)];
     Block::Heading(2, Markdown::joined(title, ""))
 }

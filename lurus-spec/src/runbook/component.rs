@@ -12,9 +12,9 @@ use crate::plan::{
     Index, Instruction, Kind, Member, MemberAction, Plan, Procedure, ProcedureKind, Workload,
 };
 use crate::runbook::alerts::Alerts;
-use crate::runbook::pages::{Page, PageContext, anchor, dependents_of};
+use crate::runbook::pages::{Page, PageContext, anchor, dependents_anchor};
 use crate::runbook::phrases::Phrases;
-use crate::runbook::{SEPARATOR, TargetPages};
+use crate::runbook::{LINK_SEPARATOR, TargetPages};
 use crate::targets::Target;
 
 /// The commands of each step, by component, procedure and step. A step that this target cannot do has none.
@@ -36,18 +36,18 @@ pub(super) fn commands<'a>(target: &dyn Target, plan: &'a Plan) -> Commands<'a> 
         });
         for (number, procedure) in told {
             for (step, instruction) in procedure.steps.iter().enumerate() {
-                let acts = instruction.actions.iter().map(|(member, act)| {
+                let actions = instruction.actions.iter().map(|(member, action)| {
                     let member = index.find_member(member);
                     (
                         member.expect("a procedure names only members of the plan"),
-                        act,
+                        action,
                     )
                 });
-                let acts: Vec<_> = acts.collect();
+                let actions: Vec<_> = actions.collect();
                 // Each client of a store is stopped and started on lines of its own.
-                let runs = acts.chunk_by(|(one, _), (other, act)| {
+                let runs = actions.chunk_by(|(one, _), (other, action)| {
                     !matches!(
-                        act,
+                        action,
                         MemberAction::Stop
                             | MemberAction::Start
                             | MemberAction::Pause
@@ -55,8 +55,12 @@ pub(super) fn commands<'a>(target: &dyn Target, plan: &'a Plan) -> Commands<'a> 
                     ) || owners.get(&one.name) == owners.get(&other.name)
                 });
                 let mut typed = Vec::from_iter(runs.flat_map(|run| target.commands(plan, run)));
-                if !typed.is_empty() && acts.iter().all(|(_, act)| **act == MemberAction::Logs) {
-                    typed = vec![logs(target, plan, &acts)];
+                if !typed.is_empty()
+                    && actions
+                        .iter()
+                        .all(|(_, action)| **action == MemberAction::Logs)
+                {
+                    typed = vec![logs_command(target, plan, &actions)];
                 }
                 if !typed.is_empty() {
                     commands.insert((component, number, step), typed);
@@ -68,42 +72,42 @@ pub(super) fn commands<'a>(target: &dyn Target, plan: &'a Plan) -> Commands<'a> 
 }
 
 /// The one command that prints the logs of these members.
-fn logs(target: &dyn Target, plan: &Plan, acts: &[(&Member, &MemberAction)]) -> String {
-    let names: Vec<&str> = acts.iter().map(|(one, _)| one.name.as_str()).collect();
+fn logs_command(target: &dyn Target, plan: &Plan, actions: &[(&Member, &MemberAction)]) -> String {
+    let names: Vec<&str> = actions.iter().map(|(one, _)| one.name.as_str()).collect();
     let (folder, names, on) = (&plan.folder, names.join(" "), target.name());
     format!("cargo xtask logs {folder} {names} --on {on}")
 }
 
 pub(super) fn page(
-    sheet: &PageContext<'_>,
+    context: &PageContext<'_>,
     part: &TargetPages<'_>,
     component: &Name,
 ) -> Vec<Block> {
-    let phrases = sheet.phrases;
+    let phrases = context.phrases;
     let target = part.target.name();
-    let mut blocks = sheet.head(component.as_str());
+    let mut blocks = context.page_header(component.as_str());
     let front = (phrases.front_page_title)(part.plan.folder.as_str(), target);
-    let mut links = vec![Markdown::text(front).link(sheet.to(Page::Front(target)))];
-    links.extend(sheet.other_language());
+    let mut links = vec![Markdown::text(front).link(context.page_url(Page::Front(target)))];
+    links.extend(context.other_language_link());
     for kind in ProcedureKind::ALL {
         let own = part.procedures(component, kind).next();
         let own = own.map(|_| format!("#{}", anchor(kind)));
-        let kept = sheet.facts.recovery.rows.iter();
+        let kept = context.facts.recovery.rows.iter();
         let kept =
             kept.filter(|row| kind == ProcedureKind::Recovery && row.component == *component);
         let mut kept = kept.map(|row| Page::Component(target, &row.backups));
-        let place = own.or_else(|| Some(sheet.anchor_url(kept.next()?, anchor(kind))));
-        links.extend(place.map(|place| Markdown::text((phrases.kind)(kind)).link(place)));
+        let place = own.or_else(|| Some(context.anchor_url(kept.next()?, anchor(kind))));
+        links.extend(place.map(|place| Markdown::text((phrases.procedure_kind)(kind)).link(place)));
     }
     if let Some(last) = blocks.last_mut() {
-        *last = Block::Paragraph(Markdown::joined(links, SEPARATOR));
+        *last = Block::Paragraph(Markdown::joined(links, LINK_SEPARATOR));
     }
-    let about = about(sheet, part, component);
+    let about = overview(context, part, component);
     if !about.is_empty() {
         blocks.push(Block::List(about));
     }
-    let checks = checks(part, component);
-    let mut alerts = Alerts::of(sheet.facts, component);
+    let checks = check_steps(part, component);
+    let mut alerts = Alerts::of(context.facts, component);
     for kind in ProcedureKind::ALL {
         for (index, (number, procedure)) in part.procedures(component, kind).enumerate() {
             let place = Procedure::anchor(&procedure.id);
@@ -112,33 +116,39 @@ pub(super) fn page(
                 "{}{}{}{}{}",
                 first.unwrap_or_default(),
                 Markdown::anchor(&place),
-                (phrases.kind)(kind),
+                (phrases.procedure_kind)(kind),
                 phrases.colon,
                 phrases.localize(&procedure.title)
             ));
             blocks.push(Block::Heading(2, title));
-            blocks.extend(alerts.take(sheet, &place));
-            blocks.extend(steps(sheet, part, (component, number), procedure, &checks));
+            blocks.extend(alerts.take(context, &place));
+            blocks.extend(render_steps(
+                context,
+                part,
+                (component, number),
+                procedure,
+                &checks,
+            ));
         }
     }
-    blocks.extend(alerts.into_sections(sheet));
+    blocks.extend(alerts.into_sections(context));
     blocks
 }
 
 /// What runs where, and what stops with it.
-fn about(sheet: &PageContext<'_>, part: &TargetPages<'_>, component: &Name) -> Vec<Markdown> {
-    let phrases = sheet.phrases;
+fn overview(context: &PageContext<'_>, part: &TargetPages<'_>, component: &Name) -> Vec<Markdown> {
+    let phrases = context.phrases;
     let workloads = part.plan.workloads.iter();
     let workloads = workloads.filter(|workload| &workload.component == component);
     let (serving, tasks): (Vec<_>, Vec<_>) =
         workloads.partition(|workload| workload.kind == Kind::Service);
     let serving = serving.into_iter();
     let mut about: Vec<Markdown> = serving
-        .map(|workload| runs(phrases, part, workload))
+        .map(|workload| member_listing(phrases, part, workload))
         .collect();
     let tasks: Vec<Markdown> = tasks
         .into_iter()
-        .map(|workload| runs(phrases, part, workload))
+        .map(|workload| member_listing(phrases, part, workload))
         .collect();
     if !tasks.is_empty() {
         about.push(Markdown::joined(tasks, phrases.semicolon));
@@ -167,17 +177,17 @@ fn about(sheet: &PageContext<'_>, part: &TargetPages<'_>, component: &Name) -> V
             phrases.secrets, phrases.colon
         )));
     }
-    let mut rows = sheet.facts.survival.iter();
+    let mut rows = context.facts.survival.iter();
     let row = rows.find(|row| row.component == *component);
     if row.is_some_and(|row| !row.needed_by.is_empty()) {
-        let list = sheet.anchor_url(Page::Layout, &dependents_of(component));
-        about.push(Markdown::raw((phrases.also_stops)(&list)));
+        let list = context.anchor_url(Page::Layout, &dependents_anchor(component));
+        about.push(Markdown::raw((phrases.dependents_link)(&list)));
     }
     about
 }
 
 /// The members of a workload, each with its host, its address and its ports.
-fn runs(phrases: &Phrases, part: &TargetPages<'_>, workload: &Workload) -> Markdown {
+fn member_listing(phrases: &Phrases, part: &TargetPages<'_>, workload: &Workload) -> Markdown {
     let summary = phrases.localize(&workload.summary);
     let what = match workload.kind {
         Kind::Service => (phrases.service)(workload.members.len(), summary),
@@ -228,27 +238,31 @@ fn runs(phrases: &Phrases, part: &TargetPages<'_>, workload: &Workload) -> Markd
 type StepKey<'a> = (&'a Words, &'a [String], Option<&'a str>);
 
 /// The steps of the checks, which stand at the top of the page.
-fn checks<'a>(part: &'a TargetPages<'_>, component: &'a Name) -> Vec<StepKey<'a>> {
+fn check_steps<'a>(part: &'a TargetPages<'_>, component: &'a Name) -> Vec<StepKey<'a>> {
     let checks = part.procedures(component, ProcedureKind::Check);
     let steps = checks.flat_map(|(number, procedure)| {
         let steps = procedure.steps.iter().enumerate();
         steps.filter_map(move |(step, instruction)| {
             let typed = part.commands.get(&(component, number, step))?;
-            Some((&instruction.says, &typed[..], instruction.expect.as_deref()))
+            Some((
+                &instruction.description,
+                &typed[..],
+                instruction.expect.as_deref(),
+            ))
         })
     });
     steps.collect()
 }
 
 /// What a procedure says, and its steps.
-fn steps(
-    sheet: &PageContext<'_>,
+fn render_steps(
+    context: &PageContext<'_>,
     part: &TargetPages<'_>,
     (component, number): (&Name, usize),
     procedure: &Procedure,
     checks: &[StepKey<'_>],
 ) -> Vec<Block> {
-    let explains = sheet.resolve_links(sheet.phrases.localize(&procedure.explains));
+    let explanation = context.resolve_links(context.phrases.localize(&procedure.explanation));
     let steps = procedure.steps.iter().enumerate();
     let steps: Vec<Vec<Block>> = steps
         .filter_map(|(step, instruction)| {
@@ -264,29 +278,30 @@ fn steps(
                 | ProcedureKind::Move => true,
             };
             let typed_again = typed.filter(|_| is_apart);
-            let checked = typed_again.and_then(|typed| check(sheet, instruction, typed, checks));
+            let checked =
+                typed_again.and_then(|typed| check_reference(context, instruction, typed, checks));
             match checked {
                 Some(checked) => Some(vec![Block::Paragraph(checked)]),
-                None => render_step(sheet, part, instruction, typed),
+                None => render_step(context, part, instruction, typed),
             }
         })
         .collect();
-    let mut blocks = vec![Block::Paragraph(explains)];
+    let mut blocks = vec![Block::Paragraph(explanation)];
     if is_about_a_loss(procedure) && !steps.is_empty() {
         let (folder, on) = (&part.plan.folder, part.target.name());
-        blocks.push(Block::Together(vec![
-            Block::Paragraph(Markdown::raw(sheet.phrases.which_is_lost)),
+        blocks.push(Block::Group(vec![
+            Block::Paragraph(Markdown::raw(context.phrases.lost_member_intro)),
             Block::Commands(format!("cargo xtask status {folder} --on {on}")),
         ]));
     }
-    let usages = usages(part, component, procedure);
+    let usages = usage_commands(part, component, procedure);
     if !usages.is_empty() {
         // In one block, they would be pasted together.
         if usages.len() > 1 {
-            blocks.push(Block::Paragraph(Markdown::text(sheet.phrases.choose_one)));
+            blocks.push(Block::Paragraph(Markdown::text(context.phrases.choose_one)));
         }
         blocks.extend(usages.into_iter().map(Block::Commands));
-        let by_hand = Block::Paragraph(Markdown::text(sheet.phrases.manual_steps));
+        let by_hand = Block::Paragraph(Markdown::text(context.phrases.manual_steps));
         blocks.extend((!steps.is_empty()).then_some(by_hand));
     }
     if !steps.is_empty() {
@@ -302,7 +317,7 @@ fn is_about_a_loss(procedure: &Procedure) -> bool {
 }
 
 /// The commands that run a procedure.
-fn usages(part: &TargetPages<'_>, component: &Name, procedure: &Procedure) -> Vec<String> {
+fn usage_commands(part: &TargetPages<'_>, component: &Name, procedure: &Procedure) -> Vec<String> {
     let all = part.plan.automations();
     let own = all.filter(|(of, own)| *of == component && own.procedure == procedure.id);
     let lines = own.filter_map(|(_, own)| own.usage(part.plan.folder.as_str()));
@@ -311,8 +326,8 @@ fn usages(part: &TargetPages<'_>, component: &Name, procedure: &Procedure) -> Ve
 }
 
 /// The words of a step that is a check at the top of the page, with a link to it.
-fn check(
-    sheet: &PageContext<'_>,
+fn check_reference(
+    context: &PageContext<'_>,
     instruction: &Instruction,
     typed: &[String],
     checks: &[StepKey<'_>],
@@ -320,14 +335,15 @@ fn check(
     let mut checks = checks.iter();
     let expect = instruction.expect.as_deref();
     checks.find(|(description, known, printed)| {
-        **description == instruction.says
+        **description == instruction.description
             && *known == typed
             && (expect.is_none() || expect == *printed)
     })?;
-    let description = sheet
+    let description = context
         .phrases
-        .ended(sheet.phrases.localize(&instruction.says));
-    let (first, rest) = description.split_at(first_sentence(&description, sheet.phrases.stop));
+        .as_sentence(context.phrases.localize(&instruction.description));
+    let (first, rest) =
+        description.split_at(first_sentence(&description, context.phrases.full_stop));
     let place = format!("#{}", anchor(ProcedureKind::Check));
     let first = Markdown::raw(first).link(place);
     Some(Markdown::raw(format!("{first}{rest}")))
@@ -346,17 +362,17 @@ fn first_sentence(text: &str, stop: &str) -> usize {
 
 /// A step with its commands and what they print; `None` if this target cannot do it.
 fn render_step(
-    sheet: &PageContext<'_>,
+    context: &PageContext<'_>,
     part: &TargetPages<'_>,
     instruction: &Instruction,
     typed: Option<&Vec<String>>,
 ) -> Option<Vec<Block>> {
-    let phrases = sheet.phrases;
-    let description = phrases.localize(&instruction.says);
+    let phrases = context.phrases;
+    let description = phrases.localize(&instruction.description);
     let Some(typed) = typed else {
         return match instruction.actions.is_empty() {
-            true => Some(vec![Block::Paragraph(sheet.resolve_links(description))]),
-            false => pages(phrases, part, instruction),
+            true => Some(vec![Block::Paragraph(context.resolve_links(description))]),
+            false => web_page_links(phrases, part, instruction),
         };
     };
     let typed = Block::Commands(typed.join("\n"));
@@ -364,18 +380,18 @@ fn render_step(
     let Some(printed) = expect.map(|expect| StepOutput::of(expect, instruction.actions.len()))
     else {
         return Some(vec![
-            Block::Paragraph(sheet.resolve_links(description)),
+            Block::Paragraph(context.resolve_links(description)),
             typed,
         ]);
     };
     Some(match printed.inline_text(phrases) {
         // Few words stand before the command, where people read what it does.
         Some(words) => {
-            let description = format!("{}{words}", phrases.ended(description));
-            vec![Block::Paragraph(sheet.resolve_links(&description)), typed]
+            let description = format!("{}{words}", phrases.as_sentence(description));
+            vec![Block::Paragraph(context.resolve_links(&description)), typed]
         }
         None => vec![
-            Block::Paragraph(sheet.resolve_links(description)),
+            Block::Paragraph(context.resolve_links(description)),
             typed,
             Block::Paragraph(Markdown::raw(phrases.prints[printed.phrase_index()])),
             Block::Output(printed.lines.join("\n")),
@@ -384,18 +400,21 @@ fn render_step(
 }
 
 /// On a single engine, the ports of members are on the operator's own machine already.
-fn pages(
+fn web_page_links(
     phrases: &Phrases,
     part: &TargetPages<'_>,
     instruction: &Instruction,
 ) -> Option<Vec<Block>> {
-    let [(member, MemberAction::Visit(port))] = instruction.actions.as_slice() else {
+    let [(member, MemberAction::PortForward(port))] = instruction.actions.as_slice() else {
         return None;
     };
     let (_, member) = part.plan.member(member)?;
     let address = format!("http://127.0.0.1:{}", member.port(port)?);
     // Other ports need no words: they are on this machine, too.
-    if !phrases.localize(&instruction.says).contains(&address) {
+    if !phrases
+        .localize(&instruction.description)
+        .contains(&address)
+    {
         return None;
     }
     let description = Markdown::raw((phrases.pages_at)(&address));
@@ -407,37 +426,41 @@ pub(super) struct StepOutput<'a> {
     /// The lines that matter.
     pub(super) lines: Vec<&'a str>,
     /// Whether each of several commands prints them.
-    each: bool,
+    is_per_command: bool,
     /// Whether there are other lines too.
-    among: bool,
+    has_other_lines: bool,
 }
 
 impl<'a> StepOutput<'a> {
     pub(super) fn of(expect: &'a str, commands: usize) -> Self {
         let all: Vec<&str> = expect.lines().collect();
         let of_each = all.len() / commands.max(1);
-        let each = commands > 1
+        let is_per_command = commands > 1
             && of_each > 0
             && all.len().is_multiple_of(commands)
             && all.chunks(of_each).all(|chunk| *chunk == all[..of_each]);
-        let own = if each { &all[..of_each] } else { &all[..] };
+        let own = if is_per_command {
+            &all[..of_each]
+        } else {
+            &all[..]
+        };
         let lines = own.iter().copied().filter(|line| line.trim() != "…");
         let lines: Vec<&str> = lines.collect();
         Self {
-            among: lines.len() < own.len(),
+            has_other_lines: lines.len() < own.len(),
             lines,
-            each,
+            is_per_command,
         }
     }
 
     /// Which phrase introduces the lines.
     pub(super) fn phrase_index(&self) -> usize {
-        usize::from(self.each) + 2 * usize::from(self.among)
+        usize::from(self.is_per_command) + 2 * usize::from(self.has_other_lines)
     }
 
     /// In a sentence, if that is short enough to be read there.
     pub(super) fn inline_text(&self, phrases: &Phrases) -> Option<String> {
-        const SHORT: usize = 110;
+        const MAX_INLINE_LENGTH: usize = 110;
         let [first, others @ ..] = &self.lines[..] else {
             return Some(phrases.prints_nothing.to_owned());
         };
@@ -451,12 +474,13 @@ impl<'a> StepOutput<'a> {
         // In a span, a bar would need a mark that is only right in tables. Lines that are indented belong together.
         let is_plain =
             |line: &&str| !line.contains('|') && (lines.len() == 1 || !line.starts_with(' '));
-        let is_short = lines.len() <= 3 && length <= SHORT && lines.iter().all(is_plain);
+        let is_short =
+            lines.len() <= 3 && length <= MAX_INLINE_LENGTH && lines.iter().all(is_plain);
         is_short.then(|| {
             let words = lines.iter().map(|line| Markdown::code(line.trim()));
             let words = Markdown::joined(words, phrases.comma).to_string();
             let words = match is_repeated {
-                true => (phrases.times)(&words, self.lines.len()),
+                true => (phrases.repeated)(&words, self.lines.len()),
                 false => words,
             };
             (phrases.prints_inline[self.phrase_index()])(&words)

@@ -13,32 +13,35 @@ pub(super) fn diagram(topology: &Topology) -> Option<Block> {
     }
     let mut text = "```mermaid\nflowchart TD\n".to_owned();
     for (index, component) in components.iter().enumerate() {
-        let (name, kind) = (&component.name, escaped(&component.kind));
-        let node_id = id("c", name);
+        let (name, kind) = (&component.name, escape_label(&component.kind));
+        let node_id = mermaid_id("c", name);
         let caption = match component.members {
             0 => kind,
             members => format!("{kind} × {members}"),
         };
         text += &format!("  {node_id}[\"{name}<br/>{caption}\"]\n");
-        for (range, port) in &component.open {
-            let outside = id("outside", range);
+        for (range, port) in &component.external_clients {
+            let outside = mermaid_id("outside", range);
             text += &format!("  {outside}([\"{range}\"]) -->|{port}| {node_id}\n");
         }
         for (_, to) in topology.flows.iter().filter(|(from, _)| *from == index) {
-            text += &format!("  {node_id} --> {}\n", id("c", &components[*to].name));
+            text += &format!(
+                "  {node_id} --> {}\n",
+                mermaid_id("c", &components[*to].name)
+            );
         }
     }
     Some(Block::Paragraph(Markdown::raw(text + "```")))
 }
 
 /// Punctuation, and words such as `end`, mean something to Mermaid.
-fn id(prefix: &str, name: &str) -> String {
+fn mermaid_id(prefix: &str, name: &str) -> String {
     let name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
     format!("{prefix}_{name}")
 }
 
 /// The kind of a user's component may be any text.
-fn escaped(text: &str) -> String {
+fn escape_label(text: &str) -> String {
     let mut escaped = String::new();
     for c in text.chars() {
         if c.is_alphanumeric() || c == '-' {

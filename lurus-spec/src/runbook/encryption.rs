@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 use crate::check::plaintext::{Kind, plaintext_connections};
 use crate::markdown::{Block, Markdown};
 use crate::runbook::Facts;
-use crate::runbook::blocks::{head, heading, sentence};
+use crate::runbook::blocks::{heading, sentence, table_header};
 use crate::runbook::phrases::Phrases;
 
-pub(super) fn encryption(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
-    let stores = &facts.plan().encrypted;
+pub(super) fn encryption_section(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
+    let stores = &facts.plan().encryption_states;
     if !stores.values().any(|store| store.state.is_served()) {
         return Vec::new();
     }
@@ -25,7 +25,7 @@ pub(super) fn encryption(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     });
     let mut blocks = vec![
         heading(2, phrases.encryption),
-        Block::Table(head(phrases.encryption_head), states.collect()),
+        Block::Table(table_header(phrases.encryption_header), states.collect()),
     ];
     let mut rows = BTreeSet::new();
     for (network, connections) in
@@ -54,7 +54,7 @@ pub(super) fn encryption(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
         0 => blocks.push(sentence(phrases.no_plaintext)),
         _ => blocks.extend([
             sentence(phrases.plaintext_intro),
-            Block::Table(head(phrases.plaintext_header), rows.collect()),
+            Block::Table(table_header(phrases.plaintext_header), rows.collect()),
         ]),
     }
     blocks

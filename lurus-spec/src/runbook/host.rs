@@ -4,19 +4,21 @@
 
 use crate::check::loss::outages;
 use crate::markdown::{Block, Markdown};
-use crate::runbook::blocks::{head, sentence};
+use crate::runbook::blocks::{sentence, table_header};
 use crate::runbook::pages::{Page, PageContext};
-use crate::runbook::{SEPARATOR, TargetPages};
+use crate::runbook::{LINK_SEPARATOR, TargetPages};
 
-pub(super) fn page(sheet: &PageContext<'_>, part: &TargetPages<'_>) -> Vec<Block> {
-    let (phrases, folder, target) = (sheet.phrases, &part.plan.folder, part.target.name());
+pub(super) fn page(context: &PageContext<'_>, part: &TargetPages<'_>) -> Vec<Block> {
+    let (phrases, folder, target) = (context.phrases, &part.plan.folder, part.target.name());
     let texts = &phrases.host;
-    let mut blocks = sheet.head(texts.title);
+    let mut blocks = context.page_header(texts.title);
     let front = (phrases.front_page_title)(folder.as_str(), target);
-    let front = Markdown::text(front).link(sheet.to(Page::Front(target)));
-    let links = [Some(front), sheet.other_language()].into_iter().flatten();
+    let front = Markdown::text(front).link(context.page_url(Page::Front(target)));
+    let links = [Some(front), context.other_language_link()]
+        .into_iter()
+        .flatten();
     if let Some(last) = blocks.last_mut() {
-        *last = Block::Paragraph(Markdown::joined(links, SEPARATOR));
+        *last = Block::Paragraph(Markdown::joined(links, LINK_SEPARATOR));
     }
     for (says, command, end) in [
         (texts.reboot, "reboot", ""),
@@ -24,13 +26,10 @@ pub(super) fn page(sheet: &PageContext<'_>, part: &TargetPages<'_>) -> Vec<Block
         (texts.undrain, "maintenance", " --end"),
     ] {
         let typed = format!("cargo xtask {command} {folder} HOST --on {target}{end}");
-        blocks.push(Block::Together(vec![
-            sentence(says),
-            Block::Commands(typed),
-        ]));
+        blocks.push(Block::Group(vec![sentence(says), Block::Commands(typed)]));
     }
     let mut rows = Vec::new();
-    for (host, stopped) in outages(sheet.facts.checked) {
+    for (host, stopped) in outages(context.facts.checked) {
         for name in stopped {
             if part.components().any(|known| known == name) {
                 rows.push(vec![Markdown::text(host), Markdown::text(name)]);
@@ -38,7 +37,7 @@ pub(super) fn page(sheet: &PageContext<'_>, part: &TargetPages<'_>) -> Vec<Block
         }
     }
     if !rows.is_empty() {
-        blocks.push(Block::Table(head(texts.columns), rows));
+        blocks.push(Block::Table(table_header(texts.columns), rows));
     }
     blocks
 }

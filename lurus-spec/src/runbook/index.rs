@@ -6,52 +6,56 @@ use crate::file_tree::header;
 use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
 use crate::plan::{Kind, ProcedureKind};
-use crate::runbook::SEPARATOR;
-use crate::runbook::blocks::{head, heading, names, sentence};
+use crate::runbook::LINK_SEPARATOR;
+use crate::runbook::blocks::{heading, name_list, sentence, table_header};
 use crate::runbook::diagram::diagram;
-use crate::runbook::pages::{CHANGE_SECRET, ORDER, Page, PageContext, START, anchor, chapter_page};
+use crate::runbook::pages::{
+    CHANGE_SECRET_CHAPTER, ORDER_CHAPTER, Page, PageContext, START_CHAPTER, anchor, chapter_page,
+};
 use crate::runbook::topology::topology;
 
-pub(super) fn page(sheet: &PageContext<'_>) -> Vec<Block> {
-    let (facts, phrases) = (sheet.facts, sheet.phrases);
+pub(super) fn page(context: &PageContext<'_>) -> Vec<Block> {
+    let (facts, phrases) = (context.facts, context.phrases);
     let plan = facts.plan();
     let mut blocks = vec![
         Block::Comment(header(&plan.folder)),
         heading(1, plan.folder.as_str()),
     ];
-    blocks.extend(sheet.other_language().map(Block::Paragraph));
-    blocks.push(sentence(phrases.generated));
+    blocks.extend(context.other_language_link().map(Block::Paragraph));
+    blocks.push(sentence(phrases.generated_note));
     if plan.cluster != plan.folder {
-        blocks.push(sentence((phrases.known_as)(plan.cluster.as_str())));
+        blocks.push(sentence((phrases.former_name)(plan.cluster.as_str())));
     }
-    blocks.push(sentence(phrases.parts));
-    blocks.push(chapters(sheet));
-    blocks.push(sentence((phrases.layout_link)(&sheet.to(Page::Layout))));
+    blocks.push(sentence(phrases.targets_intro));
+    blocks.push(chapters_table(context));
+    blocks.push(sentence((phrases.layout_link)(
+        &context.page_url(Page::Layout),
+    )));
     if let Some(diagram) = diagram(&topology(facts.checked, plan)) {
         blocks.extend([sentence(phrases.diagram_intro), diagram]);
     }
-    blocks.push(sentence((phrases.picture)(plan.folder.as_str())));
-    blocks.extend(connect(sheet));
+    blocks.push(sentence((phrases.picture_help)(plan.folder.as_str())));
+    blocks.extend(connect_section(context));
     blocks.push(heading(2, phrases.components));
-    blocks.push(start_files(sheet));
-    blocks.push(components_table(sheet));
+    blocks.push(start_files(context));
+    blocks.push(components_table(context));
     blocks
 }
 
-fn start_files(sheet: &PageContext<'_>) -> Block {
-    let links = sheet.facts.parts.iter().filter_map(|part| {
+fn start_files(context: &PageContext<'_>) -> Block {
+    let links = context.facts.target_pages.iter().filter_map(|part| {
         let file = part.target.start_file(part.plan)?;
         let path = format!("{}/{file}", part.target.name());
         Some(Markdown::code(&path).link(path))
     });
-    let description = Markdown::raw(sheet.phrases.start_files);
-    let links = Markdown::joined(links, SEPARATOR);
+    let description = Markdown::raw(context.phrases.start_files);
+    let links = Markdown::joined(links, LINK_SEPARATOR);
     Block::Paragraph(Markdown::joined([description, links], " "))
 }
 
 /// Links to what the first member of a component reads: the programs' own files, or else its folder.
-fn configuration(sheet: &PageContext<'_>, component: &Name) -> Option<Markdown> {
-    sheet.facts.parts.iter().find_map(|part| {
+fn configuration_links(context: &PageContext<'_>, component: &Name) -> Option<Markdown> {
+    context.facts.target_pages.iter().find_map(|part| {
         let mut workloads = part.plan.workloads.iter();
         let workload = workloads.find(|other_workload| {
             &other_workload.component == component && other_workload.kind == Kind::Service
@@ -70,7 +74,7 @@ fn configuration(sheet: &PageContext<'_>, component: &Name) -> Option<Markdown> 
         if links.is_empty() && workload.config_of(member).next().is_some() {
             links.push(Markdown::code(format!("{}/", member.name)).link(folder));
         }
-        Some(Markdown::joined(links, sheet.phrases.comma))
+        Some(Markdown::joined(links, context.phrases.comma))
     })
 }
 
@@ -85,9 +89,9 @@ fn is_main_file(folder: &str, file: &str) -> bool {
 }
 
 /// What clients outside the cluster need.
-fn connect(sheet: &PageContext<'_>) -> Vec<Block> {
-    let phrases = sheet.phrases;
-    let parts = sheet.facts.parts.iter();
+fn connect_section(context: &PageContext<'_>) -> Vec<Block> {
+    let phrases = context.phrases;
+    let parts = context.facts.target_pages.iter();
     let mut entry_points = Vec::from_iter(parts.flat_map(|part| &part.plan.client_routes));
     entry_points.sort_by_key(|entry_point| phrases.localize(&entry_point.title));
     let mut blocks = Vec::from_iter(entry_points.first().map(|_| heading(2, phrases.connect)));
@@ -102,13 +106,19 @@ fn connect(sheet: &PageContext<'_>) -> Vec<Block> {
 }
 
 /// A row for each chapter, with a link for each target.
-fn chapters(sheet: &PageContext<'_>) -> Block {
-    let phrases = sheet.phrases;
-    let has = |kind| sheet.facts.parts.iter().any(|part| part.has(kind));
+fn chapters_table(context: &PageContext<'_>) -> Block {
+    let phrases = context.phrases;
+    let has = |kind| {
+        context
+            .facts
+            .target_pages
+            .iter()
+            .any(|part| part.has_procedures(kind))
+    };
     let mut chapters = vec![
         (anchor(ProcedureKind::Check), phrases.failures),
-        (START, phrases.start),
-        (ORDER, phrases.order),
+        (START_CHAPTER, phrases.start),
+        (ORDER_CHAPTER, phrases.order),
     ];
     for (kind, (title, _)) in [
         (ProcedureKind::Recovery, phrases.recovery),
@@ -127,16 +137,19 @@ fn chapters(sheet: &PageContext<'_>) -> Block {
             chapters.insert(at, (anchor(kind), title));
         }
     }
-    if !sheet.facts.plan().secrets.is_empty() {
-        chapters.push((CHANGE_SECRET, phrases.change_secret));
+    if !context.facts.plan().secrets.is_empty() {
+        chapters.push((CHANGE_SECRET_CHAPTER, phrases.change_secret));
     }
     let rows = chapters.into_iter().map(|(place, title)| {
-        let links = sheet.facts.parts.iter().map(|part| {
+        let links = context.facts.target_pages.iter().map(|part| {
             let target = part.target.name();
             let page = chapter_page(target, place).unwrap_or(Page::Front(target));
-            Markdown::text(target).link(sheet.anchor_url(page, place))
+            Markdown::text(target).link(context.anchor_url(page, place))
         });
-        vec![Markdown::text(title), Markdown::joined(links, SEPARATOR)]
+        vec![
+            Markdown::text(title),
+            Markdown::joined(links, LINK_SEPARATOR),
+        ]
     });
     let rows = rows.collect();
     let head = [phrases.chapter, phrases.target].map(Markdown::text);
@@ -144,13 +157,13 @@ fn chapters(sheet: &PageContext<'_>) -> Block {
 }
 
 /// What runs, and where its pages are.
-fn components_table(sheet: &PageContext<'_>) -> Block {
-    let (facts, phrases) = (sheet.facts, sheet.phrases);
+fn components_table(context: &PageContext<'_>) -> Block {
+    let (facts, phrases) = (context.facts, context.phrases);
     let mut components: Vec<(&Name, &'static str)> = Vec::new();
     for component in &facts.checked.cluster.components {
         components.push((&component.meta().name.value, component.kind()));
     }
-    components.sort_by_cached_key(|&(name, _)| facts.stores_first(name));
+    components.sort_by_cached_key(|&(name, _)| facts.stores_first_key(name));
     let rows = components.into_iter().map(|(name, kind)| {
         let own = || {
             let workloads = facts.plan().workloads.iter();
@@ -176,21 +189,21 @@ fn components_table(sheet: &PageContext<'_>) -> Block {
                 hosts.push(member.host.as_str());
             }
         }
-        let parts = facts.parts.iter();
+        let parts = facts.target_pages.iter();
         let parts = parts.filter(|part| part.components().any(|known| known == name));
         let pages = parts.map(|part| {
             let target = part.target.name();
-            Markdown::text(target).link(sheet.to(Page::Component(target, name)))
+            Markdown::text(target).link(context.page_url(Page::Component(target, name)))
         });
         vec![
             Markdown::text(name),
             Markdown::text(kind),
             what.or(unit).unwrap_or_default(),
-            names(phrases, &hosts),
-            configuration(sheet, name).unwrap_or_else(|| Markdown::text("")),
-            Markdown::joined(pages, SEPARATOR),
+            name_list(phrases, &hosts),
+            configuration_links(context, name).unwrap_or_else(|| Markdown::text("")),
+            Markdown::joined(pages, LINK_SEPARATOR),
         ]
     });
     let rows = rows.collect();
-    Block::Table(head(phrases.components_head), rows)
+    Block::Table(table_header(phrases.components_header), rows)
 }

@@ -9,43 +9,43 @@ use crate::check::loss::{ServingCondition, SurvivalRow, client_conditions};
 use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
 use crate::plan::{Edge, ExternalClients, Kind, Plan, PortName};
-use crate::runbook::blocks::{head, heading, item_with_names, names, sentence};
-use crate::runbook::pages::{PageContext, dependents_of};
+use crate::runbook::blocks::{heading, item_with_names, name_list, sentence, table_header};
+use crate::runbook::pages::{PageContext, dependents_anchor};
 use crate::runbook::phrases::Phrases;
 use crate::runbook::{Facts, encryption, recovery};
 
-pub(super) fn page(sheet: &PageContext<'_>) -> Vec<Block> {
-    let (facts, phrases) = (sheet.facts, sheet.phrases);
-    let mut blocks = sheet.head(phrases.layout);
-    blocks.extend(hosts(facts, phrases));
-    blocks.extend(flows(facts, phrases));
-    blocks.extend(encryption::encryption(facts, phrases));
-    blocks.extend(survival(facts, phrases));
-    blocks.extend(dependents(facts, phrases));
-    blocks.extend(recovery::recovery(facts, phrases));
+pub(super) fn page(context: &PageContext<'_>) -> Vec<Block> {
+    let (facts, phrases) = (context.facts, context.phrases);
+    let mut blocks = context.page_header(phrases.layout);
+    blocks.extend(hosts_section(facts, phrases));
+    blocks.extend(flows_section(facts, phrases));
+    blocks.extend(encryption::encryption_section(facts, phrases));
+    blocks.extend(fault_tolerance_section(facts, phrases));
+    blocks.extend(dependents_section(facts, phrases));
+    blocks.extend(recovery::recovery_section(facts, phrases));
     blocks
 }
 
 /// Networks, and hosts with their addresses and members.
-fn hosts(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
+fn hosts_section(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     let plan = facts.plan();
     let inventory = &plan.inventory;
     let networks = inventory.networks();
-    let mut hosts_head = head(phrases.hosts_head);
+    let mut hosts_head = table_header(phrases.hosts_header);
     let named = networks.iter().map(|network| {
         let (name, range) = (network.name.as_str(), network.cidr.to_string());
         Markdown::text(match network.router() {
-            Some(gateway) => (phrases.network_head)(name, &range, &gateway.to_string()),
+            Some(gateway) => (phrases.network_header)(name, &range, &gateway.to_string()),
             None => format!("{name} ({range})"),
         })
     });
     hosts_head.extend(named);
-    let mut carried: BTreeMap<&str, Vec<&Name>> = BTreeMap::new();
+    let mut members_by_host: BTreeMap<&str, Vec<&Name>> = BTreeMap::new();
     for (_, member) in plan
         .members()
         .filter(|(workload, _)| workload.kind == Kind::Service)
     {
-        let names = carried.entry(member.host.as_str()).or_default();
+        let names = members_by_host.entry(member.host.as_str()).or_default();
         names.push(&member.name);
     }
     let hosts = inventory.hosts().iter().map(|host| {
@@ -64,13 +64,16 @@ fn hosts(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     });
     let members = inventory.hosts().iter().filter_map(|host| {
         let title = format!("{}{}", Markdown::text(&host.name), phrases.colon);
-        Some(item_with_names(&title, carried.get(host.name.as_str())?))
+        Some(item_with_names(
+            &title,
+            members_by_host.get(host.name.as_str())?,
+        ))
     });
     let mut blocks = vec![
         heading(2, phrases.hosts),
         Block::Table(hosts_head, hosts.collect()),
     ];
-    if !carried.is_empty() {
+    if !members_by_host.is_empty() {
         blocks.extend([
             sentence(phrases.members_intro),
             Block::List(members.collect()),
@@ -80,7 +83,7 @@ fn hosts(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
 }
 
 /// One row for each connection, by client: an operator asks what somebody must reach.
-fn flows(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
+fn flows_section(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     let plan = facts.plan();
     let mut table = Connections::default();
     let numbers_of = |plan: &Plan, group: &Name, port: &str| {
@@ -100,7 +103,7 @@ fn flows(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
         table.add(Markdown::text(from), Markdown::text(&ingress.group), port);
     }
     // If the target provides the edge, users reach the services behind it through the platform.
-    for part in facts.parts {
+    for part in facts.target_pages {
         let groups: BTreeSet<(&Name, &PortName)> =
             part.plan.edges.iter().flat_map(Edge::groups).collect();
         let from = Markdown::code(part.target.name()).to_string();
@@ -130,7 +133,7 @@ fn flows(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     }
     for egress in &plan.egress_networks {
         let to = match egress.to.prefix() {
-            0 => phrases.everywhere.to_owned(),
+            0 => phrases.any_external_address.to_owned(),
             32 => egress.to.network().to_string(),
             _ => (phrases.network)(&egress.to.to_string()),
         };
@@ -140,7 +143,7 @@ fn flows(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     vec![
         heading(2, phrases.flows),
         sentence(phrases.flows_intro),
-        Block::Table(head(phrases.flows_head), table.rows(phrases)),
+        Block::Table(table_header(phrases.flows_header), table.rows(phrases)),
     ]
 }
 
@@ -178,7 +181,7 @@ impl Connections {
 }
 
 /// The fault tolerance of each component.
-fn survival(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
+fn fault_tolerance_section(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     let claims = &facts.checked.cluster.survives;
     let mut blocks = vec![heading(2, phrases.survival)];
     if claims.is_empty() {
@@ -194,14 +197,14 @@ fn survival(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
             if except.is_empty() {
                 return claim;
             }
-            let except = names(phrases, &except).to_string();
-            Markdown::raw((phrases.accepted)(&claim.to_string(), &except))
+            let except = name_list(phrases, &except).to_string();
+            Markdown::raw((phrases.accepted_exceptions)(&claim.to_string(), &except))
         });
         blocks.push(Block::List(items.collect()));
-        blocks.extend(conditions_of_clients(facts, phrases));
+        blocks.extend(client_requirements(facts, phrases));
     }
     blocks.push(sentence(phrases.survival_intro));
-    blocks.extend(recovery::no_backups(facts, phrases));
+    blocks.extend(recovery::no_backups_note(facts, phrases));
     let zoned = facts.survival.iter().any(|row| row.zones.is_some());
     // Without zones in the inventory, their column says nothing.
     let columns = |mut cells: Vec<Markdown>| {
@@ -215,16 +218,16 @@ fn survival(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
             let ServingCondition {
                 description,
                 minimum,
-                of,
+                total,
             } = condition;
             Markdown::text((phrases.serves_with)(
                 phrases.localize(description),
                 *minimum,
-                *of,
+                *total,
             ))
         });
         let without = (!row.optional_dependencies.is_empty()).then(|| {
-            let without = names(phrases, &row.optional_dependencies).to_string();
+            let without = name_list(phrases, &row.optional_dependencies).to_string();
             Markdown::raw((phrases.optional_dependencies)(&without))
         });
         columns(vec![
@@ -235,13 +238,13 @@ fn survival(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
             stopped_by(phrases, row),
         ])
     });
-    let head = columns(head(phrases.survival_head));
+    let head = columns(table_header(phrases.survival_header));
     blocks.push(Block::Table(head, rows.collect()));
     blocks
 }
 
 /// What applications have to set for the claimed time, by the server that they use.
-fn conditions_of_clients(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
+fn client_requirements(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     let conditions = client_conditions(&facts.checked.site, &facts.checked.declarations);
     let mut by_server: BTreeMap<(&Name, &str), Vec<&Name>> = BTreeMap::new();
     for it in &conditions {
@@ -264,11 +267,11 @@ fn conditions_of_clients(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
 }
 
 /// What stops with each component.
-fn dependents(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
+fn dependents_section(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     let mut items = Vec::new();
     for row in facts.survival {
         if !row.needed_by.is_empty() {
-            let anchor = Markdown::anchor(dependents_of(&row.component));
+            let anchor = Markdown::anchor(dependents_anchor(&row.component));
             let title = format!("{anchor}{}{}", row.component, phrases.colon);
             items.push(item_with_names(&title, &row.needed_by));
         }
@@ -286,11 +289,11 @@ fn stopped_by(phrases: &Phrases, row: &SurvivalRow) -> Markdown {
     let ServingCondition {
         description,
         minimum,
-        of,
+        total,
     } = &stopped.condition;
     let (description, counts) = (
         phrases.localize(description),
-        [stopped.survivors, *of, *minimum],
+        [stopped.survivors, *total, *minimum],
     );
     let cause = stopped.cause.as_ref().map(Name::as_str);
     Markdown::text((phrases.stopped_by)(

@@ -54,7 +54,7 @@ pub struct Runbook<'a> {
     checked: &'a Checked<'a>,
     survival: Vec<SurvivalRow>,
     recovery: RecoveryTable,
-    parts: Vec<TargetPages<'a>>,
+    target_pages: Vec<TargetPages<'a>>,
 }
 
 /// What a target has of its own.
@@ -71,13 +71,13 @@ impl<'a> Runbook<'a> {
             checked,
             survival: survival_table(checked),
             recovery: recovery_table(checked),
-            parts: Vec::new(),
+            target_pages: Vec::new(),
         }
     }
 
     /// Takes the plan of a target, in the order of [`TARGETS`](crate::targets::TARGETS).
     pub fn add(&mut self, target: &'static dyn Target, plan: &'a Plan) {
-        self.parts.push(TargetPages {
+        self.target_pages.push(TargetPages {
             target,
             plan,
             commands: component::commands(target, plan),
@@ -87,7 +87,7 @@ impl<'a> Runbook<'a> {
     /// Writes the runbook; empty if no plan has arrived.
     pub fn render(self) -> FileTree {
         let mut tree = FileTree::default();
-        if self.parts.is_empty() {
+        if self.target_pages.is_empty() {
             return tree;
         }
         let facts = &self.facts();
@@ -96,7 +96,7 @@ impl<'a> Runbook<'a> {
                 .languages()
                 .map(|phrases| {
                     let print = |(path, blocks): (String, Vec<Block>)| {
-                        (path, markdown::print_densely(&blocks))
+                        (path, markdown::print_compact(&blocks))
                     };
                     scope.spawn(move || pages(facts, phrases).into_iter().map(print).collect())
                 })
@@ -116,7 +116,7 @@ impl<'a> Runbook<'a> {
     fn facts(&self) -> Facts<'_> {
         Facts {
             checked: self.checked,
-            parts: &self.parts,
+            target_pages: &self.target_pages,
             survival: &self.survival,
             recovery: &self.recovery,
         }
@@ -127,7 +127,7 @@ impl<'a> Runbook<'a> {
 struct Facts<'a> {
     checked: &'a Checked<'a>,
     /// The targets of the cluster; never empty.
-    parts: &'a [TargetPages<'a>],
+    target_pages: &'a [TargetPages<'a>],
     survival: &'a [SurvivalRow],
     recovery: &'a RecoveryTable,
 }
@@ -135,16 +135,16 @@ struct Facts<'a> {
 impl<'a> Facts<'a> {
     /// The plan with the addresses of the inventory. All plans have the same members; only addresses differ.
     fn plan(&self) -> &'a Plan {
-        self.parts[0].plan
+        self.target_pages[0].plan
     }
 
-    fn part(&self, target: &str) -> Option<&'a TargetPages<'a>> {
-        let mut parts = self.parts.iter();
+    fn pages_for(&self, target: &str) -> Option<&'a TargetPages<'a>> {
+        let mut parts = self.target_pages.iter();
         parts.find(|part| part.target.name() == target)
     }
 
     /// Whether the runbook is written in this language: in English if the description sets none.
-    fn is_in(&self, language: Language) -> bool {
+    fn has_language(&self, language: Language) -> bool {
         match &self.checked.cluster.languages[..] {
             [] => language == Language::English,
             named => named.iter().any(|set| set.value == language),
@@ -152,7 +152,7 @@ impl<'a> Facts<'a> {
     }
 
     /// The key that sorts stores first, since their failures cost most: those with users' data, then those that others elect in.
-    fn stores_first<'n>(&self, name: &'n Name) -> (bool, bool, &'n Name) {
+    fn stores_first_key<'n>(&self, name: &'n Name) -> (bool, bool, &'n Name) {
         let mut components = self.checked.cluster.components.iter();
         let component = components.find(|component| component.meta().name.value == *name);
         let data = component.and_then(|component| component.data(&self.checked.site));
@@ -163,13 +163,13 @@ impl<'a> Facts<'a> {
         (!has_data, !has_data && !has_quorum, name)
     }
 
-    fn has_both(&self) -> bool {
-        self.is_in(Language::English) && self.is_in(Language::Chinese)
+    fn is_bilingual(&self) -> bool {
+        self.has_language(Language::English) && self.has_language(Language::Chinese)
     }
 
     fn languages(&self) -> impl Iterator<Item = &'static Phrases> + '_ {
         let all = [&ENGLISH, &CHINESE].into_iter();
-        all.filter(|phrases| self.is_in(phrases.language))
+        all.filter(|phrases| self.has_language(phrases.language))
     }
 }
 
@@ -193,11 +193,11 @@ impl<'a> TargetPages<'a> {
         let all = all.enumerate();
         all.filter(move |(number, procedure)| {
             let steps = procedure.steps.iter().enumerate();
-            let mut acts = steps
+            let mut actions = steps
                 .filter(|(_, step)| !step.actions.is_empty())
                 .map(|(step, _)| self.commands.contains_key(&(component, *number, step)))
                 .peekable();
-            procedure.kind == kind && (acts.peek().is_none() || acts.any(|can| can))
+            procedure.kind == kind && (actions.peek().is_none() || actions.any(|can| can))
         })
     }
 
@@ -205,7 +205,7 @@ impl<'a> TargetPages<'a> {
         self.target.has(TargetFeature::Hosts)
     }
 
-    fn has(&self, kind: ProcedureKind) -> bool {
+    fn has_procedures(&self, kind: ProcedureKind) -> bool {
         let mut components = self.components();
         components.any(|component| self.procedures(component, kind).next().is_some())
     }
@@ -213,55 +213,55 @@ impl<'a> TargetPages<'a> {
 
 impl PageContext<'_> {
     /// The beginning of a page.
-    fn head(&self, title: &str) -> Vec<Block> {
+    fn page_header(&self, title: &str) -> Vec<Block> {
         let cluster = &self.facts.plan().folder;
-        let mut links = vec![Markdown::text(cluster).link(self.to(Page::Index))];
-        links.extend(self.other_language());
+        let mut links = vec![Markdown::text(cluster).link(self.page_url(Page::Index))];
+        links.extend(self.other_language_link());
         vec![
             Block::Comment(header(cluster)),
             blocks::heading(1, title),
-            Block::Paragraph(Markdown::joined(links, SEPARATOR)),
+            Block::Paragraph(Markdown::joined(links, LINK_SEPARATOR)),
         ]
     }
 }
 
 /// Between links.
-const SEPARATOR: &str = " · ";
+const LINK_SEPARATOR: &str = " · ";
 
 /// The pages in one language, by path.
 fn pages(facts: &Facts<'_>, phrases: &'static Phrases) -> Vec<(String, Vec<Block>)> {
-    let entrance = PageContext {
+    let index_context = PageContext {
         facts,
         phrases,
         page: Page::Index,
     };
-    let layout = entrance.at(Page::Layout);
+    let layout = index_context.for_page(Page::Layout);
     let mut pages = vec![
-        (entrance.path(), index::page(&entrance)),
+        (index_context.path(), index::page(&index_context)),
         (layout.path(), layout::page(&layout)),
     ];
-    for part in facts.parts {
+    for part in facts.target_pages {
         let target = part.target.name();
         let (front, planned) = (
-            entrance.at(Page::Front(target)),
-            entrance.at(Page::Maintenance(target)),
+            index_context.for_page(Page::Front(target)),
+            index_context.for_page(Page::Maintenance(target)),
         );
         pages.push((front.path(), front_page::page(&front, part)));
         pages.push((planned.path(), maintenance::page(&planned, part)));
         if part.has_hosts() {
-            let host = entrance.at(Page::Host(target));
+            let host = index_context.for_page(Page::Host(target));
             pages.push((host.path(), host::page(&host, part)));
         }
         for component in part.components() {
-            let page_link = entrance.at(Page::Component(target, component));
+            let page_link = index_context.for_page(Page::Component(target, component));
             pages.push((
                 page_link.path(),
                 component::page(&page_link, part, component),
             ));
         }
         if !part.target.platform_services().is_empty() {
-            let platform = entrance.at(Page::Platform(target));
-            pages.push((platform.path(), maintenance::platform(&platform, part)));
+            let platform = index_context.for_page(Page::Platform(target));
+            pages.push((platform.path(), maintenance::platform_page(&platform, part)));
         }
     }
     pages

@@ -48,7 +48,11 @@ impl<'a> Page<'a> {
     /// Its path below the folder of the cluster. Code hosting sites show `README.md` automatically, so a runbook in a single language
     /// always has names without a language.
     pub(super) fn path(self, facts: &Facts<'_>, phrases: &Phrases) -> String {
-        let suffix = if facts.has_both() { phrases.suffix } else { "" };
+        let suffix = if facts.is_bilingual() {
+            phrases.file_suffix
+        } else {
+            ""
+        };
         format!("{}{suffix}.md", self.stem())
     }
 
@@ -79,14 +83,14 @@ pub(super) fn anchor(kind: ProcedureKind) -> &'static str {
 }
 
 /// The place on the layout page that lists what stops with a component.
-pub(super) fn dependents_of(component: &Name) -> String {
+pub(super) fn dependents_anchor(component: &Name) -> String {
     format!("dependents-{component}")
 }
 
 /// The chapters that are no procedures of components.
-pub(super) const START: &str = "start";
-pub(super) const ORDER: &str = "order";
-pub(super) const CHANGE_SECRET: &str = "change-secret";
+pub(super) const START_CHAPTER: &str = "start";
+pub(super) const ORDER_CHAPTER: &str = "order";
+pub(super) const CHANGE_SECRET_CHAPTER: &str = "change-secret";
 
 /// A page that is being written: in which language, and where.
 #[derive(Clone, Copy)]
@@ -98,20 +102,20 @@ pub(super) struct PageContext<'a> {
 
 impl<'a> PageContext<'a> {
     /// The same book, at another page.
-    pub(super) fn at(self, page: Page<'a>) -> Self {
+    pub(super) fn for_page(self, page: Page<'a>) -> Self {
         Self { page, ..self }
     }
 
     /// The address of a page as this one sees it.
-    pub(super) fn to(&self, page: Page<'_>) -> String {
-        relative(&self.path(), &page.path(self.facts, self.phrases))
+    pub(super) fn page_url(&self, page: Page<'_>) -> String {
+        relative_path(&self.path(), &page.path(self.facts, self.phrases))
     }
 
     /// The address of a place on a page.
     pub(super) fn anchor_url(&self, page: Page<'_>, place: &str) -> String {
         match page == self.page {
             true => format!("#{place}"),
-            false => format!("{}#{place}", self.to(page)),
+            false => format!("{}#{place}", self.page_url(page)),
         }
     }
 
@@ -120,11 +124,12 @@ impl<'a> PageContext<'a> {
     }
 
     /// The link to this page in the other language, if there is one.
-    pub(super) fn other_language(&self) -> Option<Markdown> {
-        let other = self.phrases.other();
-        let there = self.page.path(self.facts, other);
-        let link = || Markdown::text(other.name).link(relative(&self.path(), &there));
-        self.facts.has_both().then(link)
+    pub(super) fn other_language_link(&self) -> Option<Markdown> {
+        let other = self.phrases.other_language();
+        let other_path = self.page.path(self.facts, other);
+        let link =
+            || Markdown::text(other.language_name).link(relative_path(&self.path(), &other_path));
+        self.facts.is_bilingual().then(link)
     }
 
     /// A text of a component or a target, with links that lead to the pages of this book.
@@ -135,7 +140,7 @@ impl<'a> PageContext<'a> {
         while let Some((before, after)) = rest.split_once(LINK) {
             out += before;
             let found = after.split_once(')');
-            let found = found.and_then(|(place, after)| Some((self.chapter(place)?, after)));
+            let found = found.and_then(|(place, after)| Some((self.chapter_url(place)?, after)));
             rest = match found {
                 Some((address, after)) => {
                     out += &format!("]({address})");
@@ -151,11 +156,11 @@ impl<'a> PageContext<'a> {
     }
 
     /// Where a chapter with this short name is, on the target of this page.
-    fn chapter(&self, place: &str) -> Option<String> {
+    fn chapter_url(&self, place: &str) -> Option<String> {
         let target = self.page.target()?;
         let of_component = ProcedureKind::ALL.into_iter().find_map(|kind| {
             let name = place.strip_prefix(anchor(kind))?.strip_prefix('-')?;
-            let mut components = self.facts.part(target)?.components();
+            let mut components = self.facts.pages_for(target)?.components();
             let component = components.find(|known| known.as_str() == name)?;
             Some(self.anchor_url(Page::Component(target, component), anchor(kind)))
         });
@@ -176,19 +181,19 @@ pub(super) fn chapter_page<'a>(target: &'a str, place: &str) -> Option<Page<'a>>
             | ProcedureKind::Resize
             | ProcedureKind::Move,
         ) => Some(Page::Maintenance(target)),
-        None => [START, ORDER, CHANGE_SECRET]
+        None => [START_CHAPTER, ORDER_CHAPTER, CHANGE_SECRET_CHAPTER]
             .contains(&place)
             .then_some(Page::Maintenance(target)),
     }
 }
 
 /// The address of a file as another one sees it.
-fn relative(from: &str, to: &str) -> String {
+fn relative_path(from: &str, to: &str) -> String {
     let (mut from, mut to) = (from, to);
-    while let (Some((here, inner)), Some((there, other))) =
+    while let (Some((here, inner)), Some((target_path, other))) =
         (from.split_once('/'), to.split_once('/'))
     {
-        if here != there {
+        if here != target_path {
             break;
         }
         (from, to) = (inner, other);
@@ -198,11 +203,12 @@ fn relative(from: &str, to: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::relative;
+    use super::relative_path;
 
     #[test]
     fn a_page_finds_another() {
-        let check = |from: &str, to: &str, expected: &str| assert_eq!(relative(from, to), expected);
+        let check =
+            |from: &str, to: &str, expected: &str| assert_eq!(relative_path(from, to), expected);
         check("README.md", "book/a/README.md", "book/a/README.md");
         check("book/a/README.md", "README.md", "../../README.md");
         check("book/a/b/x.md", "book/a/b/y.md", "y.md");

@@ -27,27 +27,27 @@ pub(super) struct Phrases {
     /// A word for nothing.
     pub(super) none: &'static str,
     /// The name of the language, in that language.
-    pub(super) name: &'static str,
+    pub(super) language_name: &'static str,
     /// What stands before the extension of a page, if the runbook has both languages.
-    pub(super) suffix: &'static str,
+    pub(super) file_suffix: &'static str,
 
     /// Where the files come from.
-    pub(super) generated: &'static str,
+    pub(super) generated_note: &'static str,
     /// The introduction to the chapters of each target.
-    pub(super) parts: &'static str,
+    pub(super) targets_intro: &'static str,
     pub(super) chapter: &'static str,
     pub(super) target: &'static str,
     /// The link to the page about the layout.
     pub(super) layout_link: fn(&str) -> String,
     /// How to draw the picture of a cluster.
-    pub(super) picture: fn(&str) -> String,
+    pub(super) picture_help: fn(&str) -> String,
     pub(super) diagram_intro: &'static str,
     /// For a renamed cluster: the former name, which its hosts still use.
-    pub(super) known_as: fn(&str) -> String,
+    pub(super) former_name: fn(&str) -> String,
 
     pub(super) connect: &'static str,
     pub(super) components: &'static str,
-    pub(super) components_head: [&'static str; 6],
+    pub(super) components_header: [&'static str; 6],
     /// What precedes the links to the file that starts each target.
     pub(super) start_files: &'static str,
     /// A count and a summary.
@@ -57,18 +57,18 @@ pub(super) struct Phrases {
     /// The title of the front page, and its name in links: the cluster and the target.
     pub(super) front_page_title: fn(&str, &str) -> String,
     /// How to read the commands.
-    pub(super) typed: &'static str,
+    pub(super) commands_intro: &'static str,
     /// How to run commands if there is no time or no way to build them.
     pub(super) without_build: &'static str,
     /// The terms that an operator cannot know from other tools.
     pub(super) terms: &'static str,
     pub(super) failures: &'static str,
     /// The introduction to the command that names what does not run.
-    pub(super) status: &'static str,
+    pub(super) status_intro: &'static str,
     /// The same at the beginning of a procedure for a lost member.
-    pub(super) which_is_lost: &'static str,
+    pub(super) lost_member_intro: &'static str,
     /// How to find the right page.
-    pub(super) find: &'static str,
+    pub(super) find_page_help: &'static str,
     /// Before the name of an alert.
     pub(super) alert: &'static str,
     /// The heading of their index.
@@ -79,13 +79,13 @@ pub(super) struct Phrases {
     pub(super) certificate_expired: fn(&str) -> String,
 
     /// The commands for a component or a member, given their arguments.
-    pub(super) daily: fn(&str) -> String,
+    pub(super) daily_commands: fn(&str) -> String,
     pub(super) planned: &'static str,
     pub(super) start: &'static str,
     /// The introduction of a platform's page, with links to the start and to the front page.
     pub(super) platform_intro: fn(&str, &str) -> String,
     /// The introduction to the components that have steps of a kind.
-    pub(super) steps_of: &'static str,
+    pub(super) steps_intro: &'static str,
     /// The introduction to the components that a platform replaces.
     pub(super) platform_provided: &'static str,
     pub(super) delegated_component: fn(&str, &str) -> String,
@@ -100,13 +100,13 @@ pub(super) struct Phrases {
     pub(super) layout: &'static str,
     pub(super) hosts: &'static str,
     /// A network with its range and its gateway.
-    pub(super) network_head: fn(&str, &str, &str) -> String,
+    pub(super) network_header: fn(&str, &str, &str) -> String,
     /// Host, zone, size; addresses follow.
-    pub(super) hosts_head: [&'static str; 3],
+    pub(super) hosts_header: [&'static str; 3],
     pub(super) members_intro: &'static str,
 
     pub(super) encryption: &'static str,
-    pub(super) encryption_head: [&'static str; 3],
+    pub(super) encryption_header: [&'static str; 3],
     /// What each state means, from the lowest.
     pub(super) encryption_states: [&'static str; 4],
     pub(super) no_plaintext: &'static str,
@@ -117,11 +117,11 @@ pub(super) struct Phrases {
 
     pub(super) flows: &'static str,
     pub(super) flows_intro: &'static str,
-    pub(super) flows_head: [&'static str; 2],
+    pub(super) flows_header: [&'static str; 2],
     pub(super) peers: &'static str,
     pub(super) anyone: &'static str,
     /// Any address outside the cluster.
-    pub(super) everywhere: &'static str,
+    pub(super) any_external_address: &'static str,
     /// Users, by way of the platform of this target.
     pub(super) by_platform: fn(&str) -> String,
     pub(super) network: fn(&str) -> String,
@@ -136,7 +136,7 @@ pub(super) struct Phrases {
     pub(super) client_setting: fn(&str, &str) -> String,
     pub(super) survival_intro: &'static str,
     /// Component, serves with, hosts, zones, stopped by.
-    pub(super) survival_head: [&'static str; 5],
+    pub(super) survival_header: [&'static str; 5],
     /// What, how many of how many.
     pub(super) serves_with: fn(&str, usize, usize) -> String,
     /// Components whose loss a component survives although it uses them, as Markdown.
@@ -146,7 +146,7 @@ pub(super) struct Phrases {
     pub(super) no_loss: &'static str,
     pub(super) dependents_intro: &'static str,
     /// The claim, and the components for which it does not hold, as Markdown.
-    pub(super) accepted: fn(&str, &str) -> String,
+    pub(super) accepted_exceptions: fn(&str, &str) -> String,
 
     /// For a cluster with data that keeps no backups.
     pub(super) no_backups: &'static str,
@@ -165,13 +165,13 @@ pub(super) struct Phrases {
     pub(super) passphrase_storage: fn(&str, Option<&str>) -> String,
     pub(super) may_be_lost: &'static str,
     /// A component and the reason.
-    pub(super) lost_one: fn(&str, &str) -> String,
+    pub(super) lost_component: fn(&str, &str) -> String,
     /// Components, as Markdown.
     pub(super) not_backed_up: fn(&str) -> String,
 
     pub(super) order: &'static str,
     pub(super) order_intro: &'static str,
-    pub(super) order_one: fn(&OrderStep<'_>) -> String,
+    pub(super) order_step: fn(&OrderStep<'_>) -> String,
 
     /// Titles and introductions of the procedure chapters.
     pub(super) recovery: (&'static str, &'static str),
@@ -181,39 +181,39 @@ pub(super) struct Phrases {
     pub(super) resize: (&'static str, &'static str),
     pub(super) moving: (&'static str, &'static str),
     /// What a procedure is for, in front of its title and in links.
-    pub(super) kind: fn(ProcedureKind) -> &'static str,
+    pub(super) procedure_kind: fn(ProcedureKind) -> &'static str,
     /// Before several commands for one procedure.
     pub(super) choose_one: &'static str,
     /// Between the command that runs a procedure and its steps.
     pub(super) manual_steps: &'static str,
     /// The end of a sentence.
-    pub(super) stop: &'static str,
+    pub(super) full_stop: &'static str,
     /// Before what a command prints; before what each of several prints; the same for lines among others.
     pub(super) prints: [&'static str; 4],
     /// The same in front of a command, for a few words, as Markdown.
     pub(super) prints_inline: [fn(&str) -> String; 4],
     pub(super) prints_nothing: &'static str,
     /// The same words several times.
-    pub(super) times: fn(&str, usize) -> String,
+    pub(super) repeated: fn(&str, usize) -> String,
     /// Where the pages of a member are, if nothing has to be typed for that.
     pub(super) pages_at: fn(&str) -> String,
     /// The link to the components that stop with this one.
-    pub(super) also_stops: fn(&str) -> String,
+    pub(super) dependents_link: fn(&str) -> String,
 
     pub(super) secrets: &'static str,
     pub(super) secrets_intro: fn(&str) -> String,
-    pub(super) secrets_head: [&'static str; 2],
+    pub(super) secrets_header: [&'static str; 2],
     pub(super) provided_intro: fn(&str, &str) -> String,
     pub(super) provided_header: [&'static str; 2],
 
     pub(super) change_secret: &'static str,
     pub(super) change_secret_intro: fn(&str, &str) -> String,
     /// How most secrets change.
-    pub(super) change_secret_plainly: &'static str,
+    pub(super) change_secret_default: &'static str,
     /// The introduction to the secrets that change in steps of their own.
-    pub(super) change_secret_otherwise: &'static str,
+    pub(super) change_secret_custom: &'static str,
     /// Variables, as Markdown, and what clients notice.
-    pub(super) change_of: fn(&str, &str) -> String,
+    pub(super) rotation_summary: fn(&str, &str) -> String,
     /// A number, what the step does, and its members, if it names any.
     pub(super) change_step: fn(usize, &str, &str) -> String,
     pub(super) change_clients: &'static str,
@@ -243,7 +243,7 @@ pub(super) struct OrderStep<'a> {
 
 impl Phrases {
     /// The phrases of the other language.
-    pub(super) fn other(&self) -> &'static Self {
+    pub(super) fn other_language(&self) -> &'static Self {
         match self.language {
             Language::English => &CHINESE,
             Language::Chinese => &ENGLISH,
@@ -251,11 +251,11 @@ impl Phrases {
     }
 
     /// An instruction before a command, as a sentence of its own.
-    pub(super) fn ended(&self, description: &str) -> String {
+    pub(super) fn as_sentence(&self, description: &str) -> String {
         let description = description.trim_end_matches([':', '：']);
         match description.ends_with(['.', '。', '?', '？', '!', '！']) {
             true => description.to_owned(),
-            false => format!("{description}{}", self.stop),
+            false => format!("{description}{}", self.full_stop),
         }
     }
 
@@ -266,7 +266,7 @@ impl Phrases {
 }
 
 /// The number and the word for what may be lost, in English.
-fn lost(claim: &Loss) -> String {
+fn loss_phrase(claim: &Loss) -> String {
     let all = match claim.domain {
         FailureDomain::Host => "",
         FailureDomain::Zone => ", with all hosts in it",

@@ -7,18 +7,18 @@ use crate::component::Promise;
 use crate::literal::Name;
 use crate::markdown::{Block, Markdown};
 use crate::runbook::Facts;
-use crate::runbook::blocks::{head, heading, names, sentence};
+use crate::runbook::blocks::{heading, name_list, sentence, table_header};
 use crate::runbook::phrases::Phrases;
 
 /// A sentence for clusters that have data and no backups.
-pub(super) fn no_backups(facts: &Facts<'_>, phrases: &Phrases) -> Option<Block> {
+pub(super) fn no_backups_note(facts: &Facts<'_>, phrases: &Phrases) -> Option<Block> {
     let mut workloads = facts.plan().workloads.iter();
     let has_data = workloads.any(|workload| !workload.volumes.is_empty());
     (has_data && facts.recovery.rows.is_empty()).then(|| sentence(phrases.no_backups))
 }
 
 /// Backup coverage; nothing if the cluster keeps no backups.
-pub(super) fn recovery(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
+pub(super) fn recovery_section(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     let table = facts.recovery;
     if table.rows.is_empty() {
         return Vec::new();
@@ -28,7 +28,9 @@ pub(super) fn recovery(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
     if !has_claim {
         blocks.push(sentence(phrases.no_recovery_claim));
     }
-    blocks.push(sentence((phrases.recovery_intro)(Promise::MEASURED)));
+    blocks.push(sentence((phrases.recovery_intro)(
+        Promise::RESTORE_TEST_METRICS,
+    )));
     // Without a claim, its columns say nothing.
     let columns = |mut cells: Vec<Markdown>| {
         if !has_claim {
@@ -38,22 +40,25 @@ pub(super) fn recovery(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
         cells
     };
     let rows = table.rows.iter().map(|row| {
-        let (losing, within) = (row.claimed_losing, row.claimed_within);
+        let (losing, within) = (row.claimed_rpo, row.claimed_rto);
         columns(vec![
             Markdown::text(&row.component),
             Markdown::text(&row.backups),
             losing.map_or_else(Markdown::default, Markdown::text),
-            Markdown::text(row.losing),
+            Markdown::text(row.rpo),
             within.map_or_else(Markdown::default, Markdown::text),
-            Markdown::text(row.within),
+            Markdown::text(row.rto),
         ])
     });
     let rows = rows.collect();
-    blocks.push(Block::Table(columns(head(phrases.recovery_header)), rows));
+    blocks.push(Block::Table(
+        columns(table_header(phrases.recovery_header)),
+        rows,
+    ));
     let keepers = table.repositories.iter();
     let kept = keepers.flat_map(|keeper| backup_storage(keeper, phrases));
     blocks.push(Block::List(kept.collect()));
-    let keys = &facts.parts[0].plan.data_secrets.keys;
+    let keys = &facts.target_pages[0].plan.data_secrets.keys;
     if !keys.is_empty() {
         let keys = Markdown::joined(keys.iter().map(Markdown::code), phrases.comma);
         blocks.push(sentence((phrases.key_storage)(&keys.to_string())));
@@ -64,7 +69,10 @@ pub(super) fn recovery(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
         .map(|(component, why)| {
             let component = Markdown::text(component);
             let why = Markdown::text(phrases.localize(why));
-            Markdown::raw((phrases.lost_one)(&component.to_string(), &why.to_string()))
+            Markdown::raw((phrases.lost_component)(
+                &component.to_string(),
+                &why.to_string(),
+            ))
         })
         .collect();
     if !lost.is_empty() {
@@ -76,7 +84,7 @@ pub(super) fn recovery(facts: &Facts<'_>, phrases: &Phrases) -> Vec<Block> {
         .filter(|component| has_data(facts, component))
         .collect();
     if !not_copied.is_empty() {
-        let not_copied = names(phrases, &not_copied).to_string();
+        let not_copied = name_list(phrases, &not_copied).to_string();
         blocks.push(sentence((phrases.not_backed_up)(&not_copied)));
     }
     blocks
@@ -88,13 +96,13 @@ fn backup_storage(keeper: &BackupRepository, phrases: &Phrases) -> [Markdown; 2]
     let copies = match keeper.hosts.as_slice() {
         [] => (phrases.backups_offsite)(&backups),
         hosts => {
-            let hosts = names(phrases, hosts).to_string();
-            let colocated = names(phrases, &keeper.colocated).to_string();
+            let hosts = name_list(phrases, hosts).to_string();
+            let colocated = name_list(phrases, &keeper.colocated).to_string();
             let colocated = (!keeper.colocated.is_empty()).then_some(colocated.as_str());
             (phrases.backups_on)(&backups, &hosts, colocated)
         }
     };
-    let pass = keeper.pass.as_ref();
+    let pass = keeper.passphrase_location.as_ref();
     let pass = pass.map(|place| Markdown::text(place).to_string());
     let pass = (phrases.passphrase_storage)(&backups, pass.as_deref());
     [copies, pass].map(Markdown::raw)
@@ -102,6 +110,9 @@ fn backup_storage(keeper: &BackupRepository, phrases: &Phrases) -> [Markdown; 2]
 
 /// Whether a component has a volume on any target.
 fn has_data(facts: &Facts<'_>, component: &Name) -> bool {
-    let mut workloads = facts.parts.iter().flat_map(|part| &part.plan.workloads);
+    let mut workloads = facts
+        .target_pages
+        .iter()
+        .flat_map(|part| &part.plan.workloads);
     workloads.any(|workload| &workload.component == component && !workload.volumes.is_empty())
 }

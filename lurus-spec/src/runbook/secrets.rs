@@ -9,14 +9,14 @@ use crate::localization::Words;
 use crate::markdown::{Block, Markdown};
 use crate::plan::{Plan, Rotation, RotationStep};
 use crate::runbook::TargetPages;
-use crate::runbook::blocks::{chapter, head, heading, names, sentence};
-use crate::runbook::pages::CHANGE_SECRET;
+use crate::runbook::blocks::{anchored_heading, heading, name_list, sentence, table_header};
+use crate::runbook::pages::CHANGE_SECRET_CHAPTER;
 use crate::runbook::phrases::Phrases;
 
 /// The maximum number of members in one step, so that a cluster of a thousand hosts does not need a longer book.
 const MAX_LISTED: usize = 24;
 
-pub(super) fn secrets(part: &TargetPages<'_>, phrases: &Phrases) -> Vec<Block> {
+pub(super) fn secrets_section(part: &TargetPages<'_>, phrases: &Phrases) -> Vec<Block> {
     let plan = part.plan;
     let mut blocks = vec![heading(2, phrases.secrets)];
     if plan.secrets.is_empty() {
@@ -25,22 +25,25 @@ pub(super) fn secrets(part: &TargetPages<'_>, phrases: &Phrases) -> Vec<Block> {
     }
     blocks.push(sentence((phrases.secrets_intro)(plan.folder.as_str())));
     // Those of components are on their pages.
-    let own = plan.secrets.iter();
-    let own = own.filter(|secret| {
+    let secret_rows = plan.secrets.iter();
+    let secret_rows = secret_rows.filter(|secret| {
         !plan
             .order
             .iter()
             .any(|start_step| start_step.component == secret.owner)
     });
-    let own = own.map(|secret| {
+    let secret_rows = secret_rows.map(|secret| {
         vec![
             Markdown::code(secret.name.env_name()),
             Markdown::text(phrases.localize(&secret.purpose)),
         ]
     });
-    let own: Vec<_> = own.collect();
-    if !own.is_empty() {
-        blocks.push(Block::Table(head(phrases.secrets_head), own));
+    let secret_rows: Vec<_> = secret_rows.collect();
+    if !secret_rows.is_empty() {
+        blocks.push(Block::Table(
+            table_header(phrases.secrets_header),
+            secret_rows,
+        ));
     }
     let provided_secrets = plan.secrets.iter().filter_map(|secret| {
         let from = Markdown::text(phrases.localize(secret.given.as_ref()?));
@@ -54,7 +57,7 @@ pub(super) fn secrets(part: &TargetPages<'_>, phrases: &Phrases) -> Vec<Block> {
             part.target.secrets_file(),
         )));
         blocks.push(Block::Table(
-            head(phrases.provided_header),
+            table_header(phrases.provided_header),
             provided_secrets,
         ));
     }
@@ -62,7 +65,7 @@ pub(super) fn secrets(part: &TargetPages<'_>, phrases: &Phrases) -> Vec<Block> {
 }
 
 /// How secrets change while everything runs.
-pub(super) fn changes(part: &TargetPages<'_>, phrases: &Phrases) -> Vec<Block> {
+pub(super) fn rotation_section(part: &TargetPages<'_>, phrases: &Phrases) -> Vec<Block> {
     let plan = part.plan;
     let cluster = plan.folder.as_str();
     if plan.secrets.is_empty() {
@@ -71,8 +74,8 @@ pub(super) fn changes(part: &TargetPages<'_>, phrases: &Phrases) -> Vec<Block> {
     let target = part.target.name();
     let typed = format!("cargo xtask secrets rotate {cluster} NAME --on {target}");
     let mut blocks = vec![
-        chapter(CHANGE_SECRET, phrases.change_secret),
-        Block::Together(vec![
+        anchored_heading(CHANGE_SECRET_CHAPTER, phrases.change_secret),
+        Block::Group(vec![
             sentence((phrases.change_secret_intro)(
                 cluster,
                 part.target.secrets_file(),
@@ -80,16 +83,16 @@ pub(super) fn changes(part: &TargetPages<'_>, phrases: &Phrases) -> Vec<Block> {
             Block::Commands(typed),
         ]),
     ];
-    blocks.push(sentence(phrases.change_secret_plainly));
+    blocks.push(sentence(phrases.change_secret_default));
     if !plan.rotations.is_empty() {
-        blocks.push(sentence(phrases.change_secret_otherwise));
-        blocks.push(Block::List(points(plan, phrases)));
+        blocks.push(sentence(phrases.change_secret_custom));
+        blocks.push(Block::List(rotation_items(plan, phrases)));
     }
     blocks
 }
 
 /// What clients notice, and the steps. Secrets that change alike share a point.
-fn points(plan: &Plan, phrases: &Phrases) -> Vec<Markdown> {
+fn rotation_items(plan: &Plan, phrases: &Phrases) -> Vec<Markdown> {
     let mut points: Vec<(&Rotation, Vec<Markdown>)> = Vec::new();
     for rotation in plan.rotations.values() {
         let variable = Markdown::code(rotation.secret.env_name());
@@ -101,42 +104,50 @@ fn points(plan: &Plan, phrases: &Phrases) -> Vec<Markdown> {
     }
     let points = points.into_iter().map(|(rotation, variables)| {
         let variables = Markdown::joined(variables, phrases.comma).to_string();
-        let explains = explained(rotation, phrases);
-        Markdown::raw((phrases.change_of)(&variables, &explains))
+        let explanation = describe_rotation(rotation, phrases);
+        Markdown::raw((phrases.rotation_summary)(&variables, &explanation))
     });
     points.collect()
 }
 
 /// Whether one text is about both. Their commands may differ.
 fn is_equivalent(one: &Rotation, other: &Rotation) -> bool {
-    let steps = one.steps.iter().map(named);
-    one.explains == other.explains && steps.eq(other.steps.iter().map(named))
+    let steps = one.steps.iter().map(describe_step);
+    one.explanation == other.explanation && steps.eq(other.steps.iter().map(describe_step))
 }
 
 /// What a step does, and to whom; `None` for the step that concerns all clients.
-fn named(rotation_step: &RotationStep) -> Option<(&Words, &[Name])> {
+fn describe_step(rotation_step: &RotationStep) -> Option<(&Words, &[Name])> {
     match rotation_step {
-        RotationStep::Exec { says, members, .. } | RotationStep::Recreate { says, members } => {
-            Some((says, members.as_slice()))
+        RotationStep::Exec {
+            description,
+            members,
+            ..
         }
+        | RotationStep::Recreate {
+            description,
+            members,
+        } => Some((description, members.as_slice())),
         RotationStep::RecreateClients => None,
     }
 }
 
-fn explained(rotation: &Rotation, phrases: &Phrases) -> String {
-    let mut text = phrases.localize(&rotation.explains).to_owned();
-    let steps = rotation.steps.iter().filter_map(named);
+fn describe_rotation(rotation: &Rotation, phrases: &Phrases) -> String {
+    let mut text = phrases.localize(&rotation.explanation).to_owned();
+    let steps = rotation.steps.iter().filter_map(describe_step);
     let all: BTreeSet<&Name> = steps.flat_map(|(_, members)| members).collect();
     for (number, rotation_step) in (1..).zip(&rotation.steps) {
-        let (says, members) = match named(rotation_step) {
+        let (description, members) = match describe_step(rotation_step) {
             // Names would only make the text longer.
-            Some((says, members)) if members.len() == all.len() => {
-                (phrases.localize(says), String::new())
+            Some((description, members)) if members.len() == all.len() => {
+                (phrases.localize(description), String::new())
             }
-            Some((says, members)) => (phrases.localize(says), member_list(phrases, members)),
+            Some((description, members)) => {
+                (phrases.localize(description), member_list(phrases, members))
+            }
             None => (phrases.change_clients, String::new()),
         };
-        text += &(phrases.change_step)(number, says, &members);
+        text += &(phrases.change_step)(number, description, &members);
     }
     text
 }
@@ -146,5 +157,5 @@ fn member_list(phrases: &Phrases, members: &[Name]) -> String {
     if members.len() > MAX_LISTED {
         visible.push("…");
     }
-    names(phrases, &visible).to_string()
+    name_list(phrases, &visible).to_string()
 }

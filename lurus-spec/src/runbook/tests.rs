@@ -6,7 +6,9 @@ use super::*;
 use crate::check::check;
 use crate::compile::{compile, lower};
 use crate::component::Cluster;
-use crate::fixture::{self, APP, DATA, NODES, cluster, in_pods, inventory_with, on_single_host};
+use crate::fixture::{
+    self, APP, DATA, NODES, cluster, inventory_with, on_single_host, with_pods_target,
+};
 use crate::model::{Described as _, Loss};
 use crate::plan::{MemberAction, ProcedureKind};
 use crate::product::backups::Backups;
@@ -20,7 +22,7 @@ use crate::product::redis::{Redis, RedisCluster};
 use crate::targets::TARGETS;
 
 /// One of each product that has something to say.
-fn everything() -> Cluster {
+fn full_cluster() -> Cluster {
     without_language()
         .book(Language::English)
         .book(Language::Chinese)
@@ -91,7 +93,7 @@ fn runbooks(cluster: &Cluster) -> [Vec<(String, Vec<Block>)>; 2] {
 
 #[test]
 fn both_languages_have_the_same_structure() {
-    let [english, chinese] = runbooks(&in_pods(everything()));
+    let [english, chinese] = runbooks(&with_pods_target(full_cluster()));
     assert_eq!(english.len(), chinese.len());
     for ((path, english), (_, chinese)) in english.iter().zip(&chinese) {
         assert_same_structure(path, english, chinese);
@@ -109,7 +111,7 @@ fn assert_same_structure(path: &str, english: &[Block], chinese: &[Block]) {
                     && rows.len() == other_rows.len()
                     && all.all(|row| row.len() == head.len())
             }
-            (Block::List(a), Block::List(b)) | (Block::Tasks(a), Block::Tasks(b)) => {
+            (Block::List(a), Block::List(b)) | (Block::Checklist(a), Block::Checklist(b)) => {
                 a.len() == b.len()
             }
             (Block::Steps(a), Block::Steps(b)) => {
@@ -118,7 +120,7 @@ fn assert_same_structure(path: &str, english: &[Block], chinese: &[Block]) {
                     .for_each(|(a, b)| assert_same_structure(path, a, b));
                 a.len() == b.len()
             }
-            (Block::Together(a), Block::Together(b)) => {
+            (Block::Group(a), Block::Group(b)) => {
                 assert_same_structure(path, a, b);
                 true
             }
@@ -129,19 +131,19 @@ fn assert_same_structure(path: &str, english: &[Block], chinese: &[Block]) {
                 | Block::Diff(_)
                 | Block::Anchor(_)
                 | Block::Comment(_)
-                | Block::Folded(..),
+                | Block::Collapsible(..),
                 _,
             ) => english == chinese,
-            (Block::Paragraph(_) | Block::Picture { .. }, _) => {
+            (Block::Paragraph(_) | Block::Image { .. }, _) => {
                 discriminant(english) == discriminant(chinese)
             }
             (
                 Block::Heading(..)
                 | Block::Table(..)
                 | Block::List(_)
-                | Block::Tasks(_)
+                | Block::Checklist(_)
                 | Block::Steps(_)
-                | Block::Together(_),
+                | Block::Group(_),
                 _,
             ) => false,
         };
@@ -152,7 +154,7 @@ fn assert_same_structure(path: &str, english: &[Block], chinese: &[Block]) {
 /// Every link of a page leads to a page of the same cluster, and to a place that is there.
 #[test]
 fn links_lead_somewhere() {
-    let mut cluster = in_pods(everything());
+    let mut cluster = with_pods_target(full_cluster());
     let cache = Redis::new("cache").on([NODES[0]]);
     let copies = Backups::new("copies").on([NODES[1]]).of(&cache.reference());
     cluster.survives.clear();
@@ -196,7 +198,7 @@ fn links_lead_somewhere() {
 
 #[test]
 fn the_readme_has_no_anchors_and_short_cells() {
-    let page = &pages_of(&everything())["test/README.md"];
+    let page = &pages_of(&full_cluster())["test/README.md"];
     assert!(!page.contains("<a id="), "{page}");
     let rows = page.lines().filter(|line| line.starts_with('|'));
     for cell in rows.flat_map(|row| row.split('|')) {
@@ -237,7 +239,7 @@ fn stores_come_first() {
 
 #[test]
 fn the_front_page_leads_from_what_is_wrong_to_its_page() {
-    let pages = pages_of(&everything());
+    let pages = pages_of(&full_cluster());
     let page = |name: &str| pages[name].clone().into_bytes();
     insta::assert_binary_snapshot!("front_english.md", page("test/book/hosts/README.md"));
     insta::assert_binary_snapshot!("front_chinese.md", page("test/book/hosts/README.zh.md"));
@@ -245,7 +247,7 @@ fn the_front_page_leads_from_what_is_wrong_to_its_page() {
 
 #[test]
 fn a_page_has_only_the_commands_of_its_target() {
-    for (path, text) in pages_of(&in_pods(everything())) {
+    for (path, text) in pages_of(&with_pods_target(full_cluster())) {
         let has = |what: &str| text.contains(what);
         match path.split('/').nth(2) {
             Some("hosts") => assert!(!has("kubectl") && !has("generated/test/local"), "{path}"),
@@ -258,12 +260,12 @@ fn a_page_has_only_the_commands_of_its_target() {
 
 #[test]
 fn volumes_are_deleted_together_with_their_members() {
-    let plans = plans(&everything());
+    let plans = plans(&full_cluster());
     let (plan, target) = (&plans["hosts"], fixture::target("hosts"));
     let members = plan.members().map(|(_, member)| member);
     let members = members.filter(|member| ["redis-1", "redis-5"].contains(&member.name.as_str()));
     let acts: Vec<_> = members
-        .map(|member| (member, &MemberAction::Erase))
+        .map(|member| (member, &MemberAction::EraseVolumes))
         .collect();
     let volumes = "lurus-test_redis-1-data lurus-test_redis-5-data";
     let expected = format!(
@@ -300,7 +302,7 @@ fn repeated_output_is_described_in_words() {
 
 #[test]
 fn procedures_say_the_same_on_every_target() {
-    let plans = plans(&everything());
+    let plans = plans(&full_cluster());
     let shape = |plan: &Plan| {
         let procedures = plan.operations.iter().flat_map(|(component, procedures)| {
             // Where members are found by name, no address moves.
@@ -326,7 +328,7 @@ fn procedures_say_the_same_on_every_target() {
 
 #[test]
 fn procedures_speak_of_members_that_exist_and_of_no_secret() {
-    let plans = plans(&everything());
+    let plans = plans(&full_cluster());
     for plan in plans.values() {
         for (component, procedures) in &plan.operations {
             let mut kinds = procedures.iter().map(|procedure| procedure.kind);
@@ -345,7 +347,7 @@ fn procedures_speak_of_members_that_exist_and_of_no_secret() {
                     if let MemberAction::Run(args) | MemberAction::OnHost(args) = act {
                         assert!(!args.is_empty(), "{member}");
                     }
-                    if let MemberAction::Instead(args) = act {
+                    if let MemberAction::RunOneOff(args) = act {
                         let secret = args.iter().find_map(|word| word.secrets().next());
                         assert_eq!(secret, None, "{member}");
                     }
@@ -357,7 +359,7 @@ fn procedures_speak_of_members_that_exist_and_of_no_secret() {
 
 #[test]
 fn a_secret_changes_by_one_command() {
-    let pages = pages_of(&in_pods(everything()));
+    let pages = pages_of(&with_pods_target(full_cluster()));
     for target in ["hosts", "k3s", "local"] {
         let page = &pages[&format!("test/book/{target}/planned.md")];
         let typed = format!("\ncargo xtask secrets rotate test NAME --on {target}\n");
@@ -379,7 +381,7 @@ fn the_front_page_leads_to_recovery_if_there_are_backups() {
         let pages = ["test/README.md", "test/book/hosts/README.md"].map(|page| &pages[page]);
         pages.map(|page| page.contains("Restore from backup"))
     };
-    assert_eq!(has(&everything()), [true, true]);
+    assert_eq!(has(&full_cluster()), [true, true]);
     assert_eq!(has(&cluster()), [false, false]);
 }
 
@@ -404,7 +406,7 @@ fn pages_of(cluster: &Cluster) -> BTreeMap<String, String> {
 fn the_book_is_in_every_language_that_was_asked_for() {
     let (english, chinese) = (Language::English, Language::Chinese);
     let paths = |cluster: Cluster| pages_of(&cluster).into_keys().collect::<Vec<_>>();
-    let (both, one) = (paths(everything()), paths(without_language()));
+    let (both, one) = (paths(full_cluster()), paths(without_language()));
     assert_eq!(one, paths(without_language().book(english)));
     assert_eq!(one, paths(without_language().book(chinese)));
     let (translated, others): (Vec<_>, Vec<_>) =
@@ -419,7 +421,7 @@ fn a_book_in_one_language_leads_to_no_other() {
         (Language::English, "Troubleshooting"),
         (Language::Chinese, "故障排查"),
     ] {
-        let pages = pages_of(&in_pods(without_language()).book(language));
+        let pages = pages_of(&with_pods_target(without_language()).book(language));
         for (page, text) in &pages {
             assert!(!text.contains(".zh.md"), "{page} in {language}");
             assert!(!text.contains("[English]"), "{page} in {language}");
@@ -444,7 +446,7 @@ fn the_book_names_the_state_of_each_store_and_what_stays_plain() {
             .certificate(Certificate::new("web").covers("a.example.com"));
         cluster.add(edge.serves(VirtualHost::new("a.example.com").route("/", web.http())));
         cluster.add(Prometheus::new("prometheus").on([NODES[0], NODES[1]]));
-        fixture::runbook_text(&fixture::in_state(cluster, state))
+        fixture::runbook_text(&fixture::with_encryption(cluster, state))
     };
     assert!(!runbook(Encryption::Off).contains("# Encryption"));
     let peers = "| data | consul | consul | traffic between peers |";

@@ -21,11 +21,11 @@ pub(super) fn topology(checked: &Checked<'_>, plan: &Plan) -> Topology {
     let kinds = checked.cluster.components.iter();
     let kinds = kinds.map(|component| (&component.meta().name.value, component.kind()));
     let kinds: BTreeMap<&Name, &'static str> = kinds.collect();
-    let drawn = declarations.iter().map(|(name, declaration)| {
+    let nodes = declarations.iter().map(|(name, declaration)| {
         let kind = kinds.get(name).copied();
         (name, component(plan, name, declaration, kind))
     });
-    let mut drawn: BTreeMap<&Name, Component> = drawn.collect();
+    let mut nodes: BTreeMap<&Name, Component> = nodes.collect();
     let places: BTreeMap<&Name, usize> = declarations.keys().zip(0..).collect();
     let owners = plan.workloads.iter();
     let owners = owners.map(|workload| (&workload.name, &workload.component));
@@ -34,7 +34,7 @@ pub(super) fn topology(checked: &Checked<'_>, plan: &Plan) -> Topology {
     let observers = observers.flat_map(|declaration| &declaration.observers);
     let observers: BTreeSet<&Name> = observers.map(|observer| &observer.group).collect();
     let mut flows = BTreeSet::new();
-    let mut watched: BTreeMap<&Name, BTreeSet<&Name>> = BTreeMap::new();
+    let mut monitored: BTreeMap<&Name, BTreeSet<&Name>> = BTreeMap::new();
     for flow in &plan.flows {
         let (Some(from), Some(to)) = (owners.get(&flow.from), owners.get(&flow.to)) else {
             continue;
@@ -45,7 +45,7 @@ pub(super) fn topology(checked: &Checked<'_>, plan: &Plan) -> Topology {
         // Components that monitor everything would be connected to everything, so only their declared dependencies are
         // drawn.
         if observers.contains(&flow.from) && !needs(declarations, from, to) {
-            watched.entry(from).or_default().insert(to);
+            monitored.entry(from).or_default().insert(to);
         } else {
             flows.insert((places[from], places[to]));
         }
@@ -58,13 +58,13 @@ pub(super) fn topology(checked: &Checked<'_>, plan: &Plan) -> Topology {
         let to = needs.filter_map(|need| places.get(&need.endpoint.component));
         flows.extend(from.into_iter().copied().cycle().zip(to.copied()));
     }
-    for (name, watched) in watched {
+    for (name, monitored) in monitored {
         // What observes only single endpoints, as a store does with its proxies, is no monitor.
         let mut observers = declarations[name].observers.iter();
         let is_monitor =
             observers.any(|observer| !matches!(observer.scope, ObserverTarget::Endpoint(_)));
-        if let Some(component) = drawn.get_mut(name).filter(|_| is_monitor) {
-            component.watches = watched.len();
+        if let Some(component) = nodes.get_mut(name).filter(|_| is_monitor) {
+            component.monitored_count = monitored.len();
         }
     }
     for opening in &plan.ingress {
@@ -72,19 +72,19 @@ pub(super) fn topology(checked: &Checked<'_>, plan: &Plan) -> Topology {
         let first = workload.and_then(|workload| workload.members.first());
         let port = first.and_then(|member| member.port(&opening.port));
         let owner = owners.get(&opening.group);
-        let component = owner.and_then(|owner| drawn.get_mut(*owner));
+        let component = owner.and_then(|owner| nodes.get_mut(*owner));
         if let (Some(port), Some(component)) = (port, component) {
             let from = match &opening.from {
                 ExternalClients::Anyone => "0.0.0.0/0".to_owned(),
                 ExternalClients::Network(network) => network.to_string(),
             };
-            component.open.push((from, port.to_string()));
+            component.external_clients.push((from, port.to_string()));
         }
     }
     Topology {
         cluster: plan.folder.to_string(),
         note: format!("Drawn by `cargo xtask graph {}`.", plan.folder),
-        components: drawn.into_values().collect(),
+        components: nodes.into_values().collect(),
         flows,
         hosts: hosts(plan, &places),
     }

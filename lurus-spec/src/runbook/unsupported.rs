@@ -9,7 +9,7 @@ use crate::runbook::blocks::{heading, sentence};
 use crate::runbook::phrases::Phrases;
 
 /// A point for each missing feature of the target; empty if it supports everything.
-pub(super) fn unsupported(plan: &Plan, phrases: &Phrases) -> Vec<Block> {
+pub(super) fn unsupported_section(plan: &Plan, phrases: &Phrases) -> Vec<Block> {
     let rows = plan.unsupported.iter();
     let rows: Vec<Markdown> = rows
         .map(|unsupported| {
@@ -20,8 +20,8 @@ pub(super) fn unsupported(plan: &Plan, phrases: &Phrases) -> Vec<Block> {
                 }
             };
             let what = Markdown::text(what);
-            let said = render_options(unsupported, phrases);
-            Markdown::raw(format!("{what}{}{said}", phrases.colon))
+            let options_text = render_options(unsupported, phrases);
+            Markdown::raw(format!("{what}{}{options_text}", phrases.colon))
         })
         .collect();
     if rows.is_empty() {

@@ -1,6 +1,6 @@
 //! The changes that nobody wrote: options that neither description sets, and whose default a release between the two has changed.
 
-use super::{Change, ENCRYPTION, Record, Subject};
+use super::{Change, ENCRYPTION_OPTION, Record, Subject};
 use crate::component::{ChangedDefault, Cluster};
 use crate::model::OptionCost;
 use crate::report::Origin;
@@ -17,7 +17,7 @@ pub(super) struct Entry {
 }
 
 /// The changed defaults of the cluster's own statements.
-pub(super) fn of_cluster(cluster: &Cluster) -> Vec<Entry> {
+pub(super) fn cluster_defaults(cluster: &Cluster) -> Vec<Entry> {
     let all = cluster.changed_defaults().into_iter();
     let entries = all.map(|(default, cost)| Entry {
         subject: Subject::Cluster,
@@ -36,7 +36,7 @@ impl Record {
             self.predates(entry.default.since)
                 && self.has_subject(&entry.subject)
                 && match entry.default.option {
-                    ENCRYPTION => self.gets_tls_by_default(entry, new),
+                    ENCRYPTION_OPTION => self.gets_tls_by_default(entry, new),
                     _ => !self.values.contains_key(&key) && !new.values.contains_key(&key),
                 }
         });
@@ -46,11 +46,11 @@ impl Record {
     /// Whether a store of the entry's subject had the old state, and now requires TLS without a statement that says so.
     fn gets_tls_by_default(&self, entry: &Entry, new: &Self) -> bool {
         new.values.iter().any(|((store, option), declared)| {
-            let had_old_state = || match self.one(store, ENCRYPTION) {
+            let had_old_state = || match self.single_value(store, ENCRYPTION_OPTION) {
                 None => self.has_subject(store),
                 Some(state) => *store == entry.subject && state == entry.default.before,
             };
-            option == ENCRYPTION
+            option == ENCRYPTION_OPTION
                 && [store, &Subject::Cluster].contains(&&entry.subject)
                 && declared.iter().all(|declared| declared.origin.is_none())
                 && had_old_state()
@@ -78,7 +78,9 @@ impl Record {
 
 impl Entry {
     fn change(&self) -> Change {
-        let ChangedDefault { keep, effect, .. } = &self.default;
+        let ChangedDefault {
+            keep_call, effect, ..
+        } = &self.default;
         Change {
             subject: self.subject.clone(),
             option: self.default.option.to_owned(),
@@ -89,7 +91,7 @@ impl Entry {
                 true => Some(OptionCost::DataDanger),
                 false => self.cost,
             },
-            instead: Some(format!("{effect}; `{keep}` keeps the old value")),
+            instead: Some(format!("{effect}; `{keep_call}` keeps the old value")),
             changed_default: Some(self.default.clone()),
         }
     }
@@ -99,7 +101,7 @@ impl Entry {
 mod tests {
     use super::*;
     use crate::fixture::{NODES, cluster};
-    use crate::migrations::settings::UNVERSIONED;
+    use crate::migrations::settings::UNVERSIONED_RELEASE;
     use crate::model::{Encryption, Setting};
     use crate::product::consul::Consul;
     use crate::product::etcd::Etcd;
@@ -118,7 +120,7 @@ mod tests {
     }
 
     /// The defaults that change for a cluster of 0.7.0 whose stores all had the state `before`; a `!` marks those that need consent.
-    fn to_tls(before: Option<Encryption>, after: Option<Encryption>) -> String {
+    fn tls_default_changes(before: Option<Encryption>, after: Option<Encryption>) -> String {
         let mut cluster = cluster();
         cluster.encryption = after.map(|state| Setting::new(state, Origin::caller()));
         cluster.add(Redis::new("cache").on([NODES[0]]));
@@ -127,14 +129,14 @@ mod tests {
         let new = Record::of(&cluster);
         let mut old = Record::parse(&new.to_string());
         old.version = Some("0.7.0".to_owned());
-        old.values.retain(|(_, option), said| {
-            if option == ENCRYPTION {
-                said[0].value = before.unwrap_or(Encryption::Off).to_string();
+        old.values.retain(|(_, option), values| {
+            if option == ENCRYPTION_OPTION {
+                values[0].value = before.unwrap_or(Encryption::Off).to_string();
             }
-            option != ENCRYPTION || before.is_some()
+            option != ENCRYPTION_OPTION || before.is_some()
         });
         let changes = old.default_changes(&new).into_iter();
-        let changes = changes.filter(|change| change.option == ENCRYPTION);
+        let changes = changes.filter(|change| change.option == ENCRYPTION_OPTION);
         let display = changes.map(|change| match change.cost {
             Some(OptionCost::DataDanger) => format!("{}!", change.subject),
             _ => change.subject.to_string(),
@@ -155,7 +157,11 @@ mod tests {
             (required, None, ""),
             (required, off, ""),
         ] {
-            assert_eq!(to_tls(before, after), changed, "{before:?} → {after:?}");
+            assert_eq!(
+                tls_default_changes(before, after),
+                changed,
+                "{before:?} → {after:?}"
+            );
         }
     }
 
@@ -165,7 +171,7 @@ mod tests {
         let set = |value| Some(PgBouncer::new("pool").session_mode(value));
         for (version, before, after, changes) in [
             ("0.7.0", unset(), unset(), true),
-            (UNVERSIONED, unset(), unset(), true),
+            (UNVERSIONED_RELEASE, unset(), unset(), true),
             ("0.8.0", unset(), unset(), false),
             ("0.10.0", unset(), unset(), false),
             ("0.7.0", None, unset(), false),

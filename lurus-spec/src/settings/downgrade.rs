@@ -14,7 +14,7 @@ impl Record {
         };
         let (before, after) = change.before.as_ref().zip(change.after.as_ref())?;
         self.forbidden_upgrade(name, after, before)
-            .and_then(irreversible)
+            .and_then(forbidden_reverse_reason)
     }
 
     /// Makes each such change a danger, because no revert repairs it.
@@ -31,14 +31,14 @@ impl Record {
 }
 
 /// Why a step is final, if this rule forbids the opposite one.
-pub(super) fn irreversible(upgrade: &Upgrade) -> Option<&'static str> {
-    match upgrade.step {
-        VersionStep::NeverBack | VersionStep::NextMinor => Some(upgrade.instead),
+pub(super) fn forbidden_reverse_reason(upgrade: &Upgrade) -> Option<&'static str> {
+    match upgrade.max_step {
+        VersionStep::NoDowngrade | VersionStep::NextMinor => Some(upgrade.instead),
         // Such a step is refused, or the runbook has its way back.
         VersionStep::SameMajor
         | VersionStep::Through(_)
         | VersionStep::Beside(_)
-        | VersionStep::Base => None,
+        | VersionStep::BaseImage => None,
     }
 }
 

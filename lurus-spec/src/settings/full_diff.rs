@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Change, ORDERS, Record, RecordedValue, Subject, order};
+use super::{Change, ORDER_LEAVES, Record, RecordedValue, Subject, order};
 use crate::component::NamedValue;
 use crate::model::OptionCost;
 use crate::model::leaves::Leaf;
@@ -19,16 +19,16 @@ pub const LURUS_VERSION: &str = "lurus_version";
 ///
 /// If the versions of Lurus differ, the list has [`LURUS_VERSION`]. A record without leaves is compared by its lines.
 pub fn leaf_changes(old: &Record, new: &Record) -> Vec<Change> {
-    let priced = old.changes(new);
+    let costed = old.changes(new);
     let renamed = old.renamed_hosts(new);
     let are_complete = !old.is_incomplete && !new.is_incomplete;
 
     let mut changes = Vec::from_iter(version_change(old, new));
-    changes.extend(old.new_names(&renamed, new));
+    changes.extend(old.rename_changes(&renamed, new));
     if are_complete {
         changes.extend(inventory_changes(&old.inventory, &new.inventory));
     }
-    let old = old.with_hosts(&renamed, new);
+    let old = old.with_renamed_hosts(&renamed, new);
     let keys: BTreeSet<_> = old.values.keys().chain(new.values.keys()).collect();
     for key in keys {
         let (subject, name) = key;
@@ -38,7 +38,7 @@ pub fn leaf_changes(old: &Record, new: &Record) -> Vec<Change> {
             all.iter()
                 .map(|declared| (&declared.value, &declared.leaves))
         });
-        if new.unused.contains(subject) || old_lines.eq(new_lines) {
+        if new.unused_images.contains(subject) || old_lines.eq(new_lines) {
             continue;
         }
         let option = OptionDiff {
@@ -46,7 +46,7 @@ pub fn leaf_changes(old: &Record, new: &Record) -> Vec<Change> {
             name,
             before,
             after,
-            with_costs: &priced,
+            with_costs: &costed,
         };
         let mut found = Vec::new();
         if are_complete || before.is_empty() {
@@ -75,9 +75,9 @@ fn inventory_changes(before: &[Leaf], after: &[Leaf]) -> Vec<Change> {
         .collect();
     let changes = paths.into_iter().filter_map(|path| {
         let [old, new] = [before, after].map(|all| all.iter().find(|leaf| leaf.path == path));
-        let values = if ORDERS.contains(&path) {
+        let values = if ORDER_LEAVES.contains(&path) {
             let [old, new] = [old?, new?].map(|leaf| Vec::from_iter(leaf.value.split(", ")));
-            order::moved(&old, &new)?.map(Some)
+            order::reordered_entries(&old, &new)?.map(Some)
         } else {
             [old, new].map(|leaf| Some(leaf?.value.clone()))
         };
@@ -141,7 +141,7 @@ impl OptionDiff<'_> {
         let mut changes = Vec::new();
         let mut advice = BTreeSet::new();
         for (path, [before, after]) in paths {
-            for pair in pairs(before, after) {
+            for pair in pair_entries(before, after) {
                 let mut change = self.leaf_change(path, pair);
                 // Advice is about a whole setting, so only its first leaf has it.
                 change.instead = change.instead.filter(|text| advice.insert(text.clone()));
@@ -154,7 +154,7 @@ impl OptionDiff<'_> {
         for (path, before) in old_lists {
             if let Some(orders) = new_lists
                 .get(path)
-                .and_then(|after| order::moved(&before, after))
+                .and_then(|after| order::reordered_entries(&before, after))
             {
                 let first = sides[1]
                     .iter()
@@ -173,22 +173,22 @@ impl OptionDiff<'_> {
         let mut change = change(self.subject, path.to_owned(), values);
         change.origin = pair[1].and_then(Entry::origin);
         let [old, new] = pair.map(|entry| Some(&entry?.recorded.value));
-        let priced = self.with_costs.iter().find(|priced| {
+        let costed = self.with_costs.iter().find(|costed| {
             let is_meant = match new {
-                Some(_) => priced.after.as_ref() == new,
-                None => priced.before.as_ref() == old,
+                Some(_) => costed.after.as_ref() == new,
+                None => costed.before.as_ref() == old,
             };
-            is_meant && priced.subject == *self.subject && priced.option == self.name
+            is_meant && costed.subject == *self.subject && costed.option == self.name
         });
-        if let Some(priced) = priced {
-            change.cost = priced.cost;
-            change.instead.clone_from(&priced.instead);
+        if let Some(costed) = costed {
+            change.cost = costed.cost;
+            change.instead.clone_from(&costed.instead);
             // These are the defaults on which data depends.
             if self.before.is_empty() && path == self.name {
-                change.before.clone_from(&priced.before);
+                change.before.clone_from(&costed.before);
             }
             if self.after.is_empty() && path == self.name {
-                change.after.clone_from(&priced.after);
+                change.after.clone_from(&costed.after);
             }
         } else if !self.before.is_empty() {
             // The setting's own line is the same, and only that decides what is a danger.
@@ -214,7 +214,10 @@ impl Entry<'_> {
 }
 
 /// The differences at one path. An item of a list only replaces one of the same name.
-fn pairs<'e>(mut before: Vec<&'e Entry<'e>>, mut after: Vec<&'e Entry<'e>>) -> Vec<Pair<'e>> {
+fn pair_entries<'e>(
+    mut before: Vec<&'e Entry<'e>>,
+    mut after: Vec<&'e Entry<'e>>,
+) -> Vec<Pair<'e>> {
     let is_single = before.len() == 1 && after.len() == 1 && !after[0].leaf.is_item;
     before.retain(|old| {
         let same = after.iter().position(|new| new.leaf == old.leaf);

@@ -15,22 +15,22 @@ pub fn hypothetical_changes(
         .get(&key)
         .and_then(|declared| declared.first());
     let [before, after] = values.map(|value| {
-        let mut supposed = record.clone();
-        supposed.values.remove(&key);
+        let mut hypothetical = record.clone();
+        hypothetical.values.remove(&key);
         if !value.is_empty() && record.defaults.get(&key) != Some(&value) {
-            supposed.record(subject.clone(), &key.1, value.to_owned(), None);
+            hypothetical.record(subject.clone(), &key.1, value.to_owned(), None);
         }
-        for RecordedValue { cost, .. } in supposed.values.get_mut(&key).into_iter().flatten() {
+        for RecordedValue { cost, .. } in hypothetical.values.get_mut(&key).into_iter().flatten() {
             *cost = described.and_then(|declared| declared.cost);
         }
-        supposed
+        hypothetical
     });
     before.changes(&after)
 }
 
 /// The values of an option. A changed default counts as a value.
 pub fn current_values<'r>(record: &'r Record, subject: &Subject, option: &str) -> Vec<&'r str> {
-    let values = super::resized::recorded(record, subject, option);
+    let values = super::resized::recorded_values(record, subject, option);
     match record.new_default(subject, option) {
         Some(default) if values.is_empty() => vec![default],
         Some(_) | None => values,

@@ -1,12 +1,12 @@
 //! Finds the changes that give existing data an image which cannot read it, or sorts it differently: another value of its pin, or
 //! another pin.
 
-use super::downgrade::{irreversible, irreversible_reason};
+use super::downgrade::{forbidden_reverse_reason, irreversible_reason};
 use super::{Change, Record, Subject};
 use crate::component::Component;
 use crate::literal::Image;
 use crate::model::{OptionCost, Upgrade};
-use crate::product::{FORKS, collating_image, collation_danger, unreadable_fork};
+use crate::product::{FORK_RULES, collating_image, collation_danger, forbidden_fork_change};
 use crate::versions::{is_valkey, program_name};
 
 const IMAGE: &str = "image";
@@ -35,12 +35,12 @@ impl Store {
     fn forbidden_upgrade(&self, before: &Image, after: &Image) -> Option<&'static Upgrade> {
         let forbids = |upgrade: &&Upgrade| {
             let is_program =
-                |image: &Image| program(image).trim_end_matches("-server") == upgrade.image;
+                |image: &Image| program_family(image).trim_end_matches("-server") == upgrade.image;
             is_program(before)
                 && is_program(after)
                 && upgrade.refuses(&before.to_string(), &after.to_string())
         };
-        unreadable_fork(before, after).or_else(|| self.upgrades.iter().find(forbids))
+        forbidden_fork_change(before, after).or_else(|| self.upgrades.iter().find(forbids))
     }
 
     fn danger(&self, old: (&str, &Image), new: (&str, &Image)) -> Option<String> {
@@ -50,10 +50,13 @@ impl Store {
         if self.is_collating {
             return collation_danger(old, new);
         }
-        if let Some(why) = self.forbidden_upgrade(new.1, old.1).and_then(irreversible) {
+        if let Some(why) = self
+            .forbidden_upgrade(new.1, old.1)
+            .and_then(forbidden_reverse_reason)
+        {
             return Some(irreversible_reason(why));
         }
-        (program(old.1) != program(new.1)).then(|| {
+        (program_family(old.1) != program_family(new.1)).then(|| {
             format!(
                 "`{}` may be another program than `{}`: make a backup, \
                  and try the new image on a copy of the data first",
@@ -65,7 +68,7 @@ impl Store {
 }
 
 /// Valkey continues the version numbers of Redis.
-fn program(image: &Image) -> &str {
+fn program_family(image: &Image) -> &str {
     match is_valkey(image) {
         true => "redis",
         false => program_name(image),
@@ -74,7 +77,7 @@ fn program(image: &Image) -> &str {
 
 /// Whether a change of `.image(…)` gives a component a version that cannot read its data.
 pub fn is_unreadable(record: &Record, change: &Change) -> bool {
-    let upgrades = record.upgrades.iter().copied().chain(&FORKS);
+    let upgrades = record.upgrades.iter().copied().chain(&FORK_RULES);
     let mut reasons = upgrades.map(|upgrade| upgrade.instead);
     change.option == IMAGE && reasons.any(|reason| change.instead.as_deref() == Some(reason))
 }
@@ -132,7 +135,7 @@ impl Record {
                 continue;
             };
             let mut upgrades = self.upgrades.iter().filter(|one| one.image == name);
-            if let Some(part) = upgrades.find_map(|upgrade| upgrade.drops(before, after)) {
+            if let Some(part) = upgrades.find_map(|upgrade| upgrade.dropped_marker(before, after)) {
                 change.cost = Some(OptionCost::DataDanger);
                 change.instead.get_or_insert(format!(
                     "without `{part}`, the image reads neither data that has not been upgraded \

@@ -9,7 +9,7 @@ use crate::product::common::secrets::redaction::without_secrets;
 use crate::yaml::Node;
 
 /// The options whose text is a key and a value, with what stands between the two.
-const KEYED: &[(&str, &str)] = &[
+const KEYED_OPTIONS: &[(&str, &str)] = &[
     ("balances", " at "),
     ("env", "="),
     ("fill", "="),
@@ -30,7 +30,7 @@ const KEYED: &[(&str, &str)] = &[
 
 impl RecordedValue {
     /// Keeps these leaves, unless the setting's own line says the same.
-    pub(super) fn detail(&mut self, option: &str, add: &dyn Fn(&mut Leaves)) {
+    pub(super) fn set_leaves(&mut self, option: &str, add: &dyn Fn(&mut Leaves)) {
         let mut leaves = Leaves::collect(option, add);
         if leaves != self.read_line(option) {
             leaves.iter_mut().for_each(hide_secrets);
@@ -53,7 +53,7 @@ impl RecordedValue {
     }
 
     fn read_line(&self, option: &str) -> Vec<Leaf> {
-        let entry = match KEYED.iter().find(|(keyed, _)| *keyed == option) {
+        let entry = match KEYED_OPTIONS.iter().find(|(keyed, _)| *keyed == option) {
             Some((_, between)) => self.value.split_once(*between),
             None if option == "address" => self
                 .value
@@ -85,7 +85,11 @@ fn hide_secrets(leaf: &mut Leaf) {
     leaf.value = without_secrets(variable.or(field), &leaf.value);
 }
 
-pub(super) fn write(f: &mut fmt::Formatter<'_>, start: &str, leaves: &[Leaf]) -> fmt::Result {
+pub(super) fn write_leaves(
+    f: &mut fmt::Formatter<'_>,
+    start: &str,
+    leaves: &[Leaf],
+) -> fmt::Result {
     for Leaf { path, value, .. } in leaves {
         write!(f, "{start}{path} = {}", Node::str(value.as_str()).to_json())?;
     }
@@ -93,7 +97,7 @@ pub(super) fn write(f: &mut fmt::Formatter<'_>, start: &str, leaves: &[Leaf]) ->
 }
 
 /// Reads a line that was written with this start. A path has no quotes.
-pub(super) fn read(start: &str, line: &str) -> Option<Leaf> {
+pub(super) fn parse_leaf(start: &str, line: &str) -> Option<Leaf> {
     let line = line.strip_prefix(start)?;
     let (path, value) = line.split_at(line.find('"')?);
     let value = serde_json::from_str(value).ok()?;

@@ -1,7 +1,7 @@
 //! What stays in a running program after a change of the description. In: all old and all new values of an option. Out: which
 //! old value became which new one, and what becomes of a value that is gone.
 
-use super::{RecordedValue, missing};
+use super::{RecordedValue, missing_values};
 use crate::component::{Leftover, NamedValue};
 
 impl RecordedValue {
@@ -32,24 +32,33 @@ impl Leftover {
 
 /// The old and the new value of each difference. Values with the same name belong together. The others do so in their order, if
 /// one may replace the other.
-pub(super) fn pairs<'a>(
+pub(super) fn pair_values<'a>(
     before: &'a [RecordedValue],
     after: &'a [RecordedValue],
     may_replace: bool,
 ) -> Vec<(Option<&'a RecordedValue>, Option<&'a RecordedValue>)> {
-    let (mut gone, mut come) = (missing(before, after), missing(after, before));
+    let (mut old_values, mut new_values) =
+        (missing_values(before, after), missing_values(after, before));
     let mut pairs = Vec::new();
-    gone.retain(|old| {
-        let same = come.iter().position(|new| new.name() == old.name());
-        pairs.extend(same.map(|same| (Some(*old), Some(come.remove(same)))));
+    old_values.retain(|old| {
+        let same = new_values.iter().position(|new| new.name() == old.name());
+        pairs.extend(same.map(|same| (Some(*old), Some(new_values.remove(same)))));
         same.is_none()
     });
     let replaced = match may_replace {
-        true => gone.len().min(come.len()),
+        true => old_values.len().min(new_values.len()),
         false => 0,
     };
-    let (removed, added) = (gone.split_off(replaced), come.split_off(replaced));
-    pairs.extend(gone.into_iter().map(Some).zip(come.into_iter().map(Some)));
+    let (removed, added) = (
+        old_values.split_off(replaced),
+        new_values.split_off(replaced),
+    );
+    pairs.extend(
+        old_values
+            .into_iter()
+            .map(Some)
+            .zip(new_values.into_iter().map(Some)),
+    );
     pairs.extend(removed.into_iter().map(|old| (Some(old), None)));
     pairs.extend(added.into_iter().map(|new| (None, Some(new))));
     pairs

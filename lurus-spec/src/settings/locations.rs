@@ -44,9 +44,9 @@ impl<'r> PathsByOrigin<'r> {
                 .and_then(|(_, rest)| rest.split_once(']'));
             key.is_some_and(|(key, _)| said.contains(key))
         };
-        let here = self.0.get(finding.place()?)?.iter();
-        let (subject, path) =
-            here.min_by_key(|(subject, path)| (!is_own(subject), !is_named(path), path.len()))?;
+        let paths_at_origin = self.0.get(finding.place()?)?.iter();
+        let (subject, path) = paths_at_origin
+            .min_by_key(|(subject, path)| (!is_own(subject), !is_named(path), path.len()))?;
         let owner = match subject {
             Subject::Cluster => String::new(),
             Subject::Component(_) if is_own(subject) => String::new(),

@@ -8,11 +8,11 @@ use crate::localization::Words;
 use crate::plan::{Cost, Member, Plan, StoredPeers, Workload};
 
 /// An address of a host, as the record has it.
-pub(super) fn print_address(ip: Ip, network: &str) -> String {
+pub(super) fn format_address(ip: Ip, network: &str) -> String {
     format!("{ip} on {network}")
 }
 
-pub(super) fn read_address(text: &str) -> Option<(Ip, &str)> {
+pub(super) fn parse_address(text: &str) -> Option<(Ip, &str)> {
     let (ip, network) = text.split_once(" on ")?;
     Some((ip.parse().ok()?, network))
 }
@@ -21,7 +21,11 @@ impl Record {
     /// The steps for changing member addresses, by host and member, if their peers have the old ones on disk.
     ///
     /// `self` is the old description, `new` the one of the plan. Only hosts that existed before are compared.
-    pub fn moved(&self, new: &Self, plan: &Plan) -> BTreeMap<HostName, BTreeMap<Name, Cost>> {
+    pub fn readdressing_steps(
+        &self,
+        new: &Self,
+        plan: &Plan,
+    ) -> BTreeMap<HostName, BTreeMap<Name, Cost>> {
         let mut moved: BTreeMap<HostName, BTreeMap<Name, Cost>> = BTreeMap::new();
         for workload in &plan.workloads {
             let Some(remembered) = &workload.stored_peers else {
@@ -29,7 +33,12 @@ impl Record {
             };
             let members = workload.members.iter();
             let others: Vec<(&Member, [String; 2])> = members
-                .filter_map(|member| Some((member, self.peers(new, workload, remembered, member)?)))
+                .filter_map(|member| {
+                    Some((
+                        member,
+                        self.peer_addresses(new, workload, remembered, member)?,
+                    ))
+                })
                 .filter(|(_, [before, after])| before != after)
                 .collect();
             let can_spare = workload.members.len().saturating_sub(1) / 2;
@@ -38,7 +47,7 @@ impl Record {
                     localized
                         .map(|text| text.replace("OLD_PEER", before).replace("NEW_PEER", after))
                 };
-                let cost = match &remembered.at_once {
+                let cost = match &remembered.majority_move {
                     Some(lost) if others.len() > can_spare => Cost::DataDanger(told(lost)),
                     Some(_) | None => Cost::Procedure(told(&remembered.steps)),
                 };
@@ -50,7 +59,7 @@ impl Record {
     }
 
     /// The old and the new address and port of a member, as its peers know it; `None` if its host is new.
-    fn peers(
+    fn peer_addresses(
         &self,
         new: &Self,
         workload: &Workload,
@@ -58,19 +67,19 @@ impl Record {
         member: &Member,
     ) -> Option<[String; 2]> {
         let component = Subject::Component(workload.component.to_string());
-        let (option, usual) = remembered.option;
-        let network = self.one(&component, "network");
-        let network = network.or_else(|| self.one(&Subject::Cluster, "network"));
+        let (option, default_value) = remembered.option;
+        let network = self.single_value(&component, "network");
+        let network = network.or_else(|| self.single_value(&Subject::Cluster, "network"));
         let network = network.unwrap_or(member.network.as_str());
         let host = (Subject::Host(member.host.to_string()), "address".to_owned());
         let addresses = self.values.get(&host)?.iter();
-        let mut addresses = addresses.filter_map(|declared| read_address(&declared.value));
+        let mut addresses = addresses.filter_map(|declared| parse_address(&declared.value));
         let (before, _) = addresses.find(|(_, on)| *on == network)?;
         let port = member.port(&remembered.port)?.to_string();
-        let declared = [self, new].map(|record| record.one(&component, option));
+        let declared = [self, new].map(|record| record.single_value(&component, option));
         let before_port = match declared {
             [before, after] if before == after => port.clone(),
-            [before, _] => before.map_or_else(|| usual.to_string(), str::to_owned),
+            [before, _] => before.map_or_else(|| default_value.to_string(), str::to_owned),
         };
         Some([
             format!("{before}:{before_port}"),
@@ -79,7 +88,7 @@ impl Record {
     }
 
     /// The value of an option that is set once.
-    pub(super) fn one(&self, subject: &Subject, option: &str) -> Option<&str> {
+    pub(super) fn single_value(&self, subject: &Subject, option: &str) -> Option<&str> {
         let key = (subject.clone(), option.to_owned());
         Some(self.values.get(&key)?.first()?.value.as_str())
     }
@@ -92,6 +101,6 @@ mod tests {
     #[test]
     fn a_printed_address_is_read_back() {
         let ip = Ip::new(10, 0, 1, 11);
-        assert_eq!(read_address(&print_address(ip, "on")), Some((ip, "on")));
+        assert_eq!(parse_address(&format_address(ip, "on")), Some((ip, "on")));
     }
 }

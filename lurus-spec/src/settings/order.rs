@@ -23,7 +23,7 @@ pub(super) fn lists<'l>(leaves: impl Iterator<Item = &'l Leaf>) -> BTreeMap<&'l 
 }
 
 /// The entries that both lists have, from the first that moved to the last, in the old and in the new order.
-pub(super) fn moved(before: &[&str], after: &[&str]) -> Option<[String; 2]> {
+pub(super) fn reordered_entries(before: &[&str], after: &[&str]) -> Option<[String; 2]> {
     let [before, after] = [(before, after), (after, before)].map(|(these, others)| {
         let others: BTreeSet<&str> = others.iter().copied().collect();
         Vec::from_iter(these.iter().copied().filter(|entry| others.contains(entry)))

@@ -9,10 +9,10 @@ impl Record {
     /// The new name of each host that was renamed, by its old name. A host that is gone and a new one are the same machine if they
     /// have the same addresses and the same members.
     pub fn renamed_hosts(&self, new: &Self) -> BTreeMap<String, String> {
-        let (gone, come) = (self.hosts_without(new), new.hosts_without(self));
-        let renamed = gone.into_iter().filter_map(|(addresses, from)| {
-            let mut come = come.iter();
-            let (_, to) = come.find(|(others, _)| *others == addresses)?;
+        let (removed, added) = (self.hosts_missing_from(new), new.hosts_missing_from(self));
+        let renamed = removed.into_iter().filter_map(|(addresses, from)| {
+            let mut added = added.iter();
+            let (_, to) = added.find(|(others, _)| *others == addresses)?;
             let is_same = self.members_move(from, new, to);
             is_same.then(|| (from.to_owned(), (*to).to_owned()))
         });
@@ -20,7 +20,7 @@ impl Record {
     }
 
     /// The hosts that the other record does not have, each with its addresses before its name.
-    fn hosts_without(&self, other: &Self) -> Vec<(BTreeSet<&str>, &str)> {
+    fn hosts_missing_from(&self, other: &Self) -> Vec<(BTreeSet<&str>, &str)> {
         let hosts = self
             .values
             .iter()
@@ -42,28 +42,34 @@ impl Record {
     fn members_move(&self, from: &str, new: &Self, to: &str) -> bool {
         let place = |hosts: &str, host: &str| hosts.split(", ").position(|other| other == host);
         self.subjects().all(|subject| {
-            let lists = self.one(subject, "on").zip(new.one(subject, "on"));
+            let lists = self
+                .single_value(subject, "on")
+                .zip(new.single_value(subject, "on"));
             lists.is_none_or(|(before, after)| place(before, from) == place(after, to))
         })
     }
 
-    fn has(&self, key: &(Subject, String), value: &str) -> bool {
+    fn has_value(&self, key: &(Subject, String), value: &str) -> bool {
         let mut declared = self.values.get(key).into_iter().flatten();
         declared.any(|declared| declared.value == value)
     }
 
     /// This old record with the new names of hosts, wherever the new one has them.
-    pub(super) fn with_hosts(&self, renamed: &BTreeMap<String, String>, new: &Self) -> Self {
+    pub(super) fn with_renamed_hosts(
+        &self,
+        renamed: &BTreeMap<String, String>,
+        new: &Self,
+    ) -> Self {
         let mut old = self.clone();
         if renamed.is_empty() {
             return old;
         }
-        let called = |name: &str| renamed.get(name).map_or(name, String::as_str).to_owned();
+        let new_name_of = |name: &str| renamed.get(name).map_or(name, String::as_str).to_owned();
         old.values = std::mem::take(&mut old.values)
             .into_iter()
             .map(|((subject, option), mut declared)| {
                 let subject = match &subject {
-                    Subject::Host(name) => Subject::Host(called(name)),
+                    Subject::Host(name) => Subject::Host(new_name_of(name)),
                     Subject::Cluster
                     | Subject::Component(_)
                     | Subject::Image(_)
@@ -71,10 +77,10 @@ impl Record {
                 };
                 let key = (subject, option);
                 for declared in &mut declared {
-                    let names: Vec<String> = declared.value.split(", ").map(called).collect();
+                    let names: Vec<String> = declared.value.split(", ").map(new_name_of).collect();
                     let value = names.join(", ");
                     // Other texts may have the same word.
-                    if key.1 == "on" || new.has(&key, &value) {
+                    if key.1 == "on" || new.has_value(&key, &value) {
                         declared.value = value;
                     }
                 }
@@ -85,7 +91,11 @@ impl Record {
     }
 
     /// The new names of the cluster and of hosts, as changes.
-    pub(super) fn new_names(&self, renamed: &BTreeMap<String, String>, new: &Self) -> Vec<Change> {
+    pub(super) fn rename_changes(
+        &self,
+        renamed: &BTreeMap<String, String>,
+        new: &Self,
+    ) -> Vec<Change> {
         let named = |subject, before: &str, after: &str| Change {
             subject,
             option: "name".to_owned(),
@@ -99,7 +109,7 @@ impl Record {
         let cluster = self.name.as_deref().zip(new.name.as_deref());
         // The setting for the former name says it already.
         let cluster = cluster.filter(|(before, after)| {
-            before != after && new.known_as().is_none_or(|known_as| known_as != *before)
+            before != after && new.former_name().is_none_or(|known_as| known_as != *before)
         });
         let cluster = cluster.map(|(before, after)| named(Subject::Cluster, before, after));
         let hosts = renamed.iter().map(|(before, after)| {
@@ -117,7 +127,7 @@ impl Record {
 }
 
 /// The name of the cluster in the first line of its settings.
-pub(super) fn cluster_of(text: &str) -> Option<&str> {
+pub(super) fn parse_cluster_name(text: &str) -> Option<&str> {
     let mut comments = text.lines().filter(|line| line.starts_with('#'));
     let named = comments.find_map(|line| line.split_once(" from the cluster "));
     let (name, _) = named?.1.split_once(';')?;

@@ -1,11 +1,11 @@
 //! Groups that get more or fewer members. In: the old record and a workload of the new plan. Out: the steps for its members.
 
-use super::moved::read_address;
+use super::moved::parse_address;
 use super::{Record, Subject};
 use crate::plan::{Cost, Member, MemberSteps, ResizeLimit, Steps, Workload};
 
 /// The values that a description has for an option.
-pub fn recorded<'r>(record: &'r Record, subject: &Subject, option: &str) -> Vec<&'r str> {
+pub fn recorded_values<'r>(record: &'r Record, subject: &Subject, option: &str) -> Vec<&'r str> {
     let declared = record.values.get(&(subject.clone(), option.to_owned()));
     declared
         .into_iter()
@@ -19,44 +19,44 @@ impl Record {
     /// steps.
     ///
     /// `self` is the old description.
-    pub fn joined(&self, workload: &Workload) -> Option<Cost> {
+    pub fn join_steps(&self, workload: &Workload) -> Option<Cost> {
         let component = Subject::Component(workload.component.to_string());
         let resizing = workload.resizing.as_ref();
         let joining = resizing.and_then(|resizing| resizing.joining.as_ref());
         let joining = joining.filter(|_| self.has_subject(&component))?;
         let new = workload.members.len();
-        let new = new.saturating_sub(self.members_of(workload));
+        let new = new.saturating_sub(self.member_count(workload));
         Some(self.steps(workload, joining, new))
     }
 
     /// How many members a group with one on each host of its component has in this description.
-    pub fn members_of(&self, workload: &Workload) -> usize {
-        let hosts = self.one(&Subject::Component(workload.component.to_string()), "on");
+    pub fn member_count(&self, workload: &Workload) -> usize {
+        let hosts = self.single_value(&Subject::Component(workload.component.to_string()), "on");
         hosts.map_or(0, |hosts| hosts.split(", ").count())
     }
 
     /// The members that such a group has in this description, and no longer has in the new one.
-    pub fn leaving(&self, workload: &Workload) -> Vec<Member> {
-        let hosts = self.one(&Subject::Component(workload.component.to_string()), "on");
+    pub fn removed_members(&self, workload: &Workload) -> Vec<Member> {
+        let hosts = self.single_value(&Subject::Component(workload.component.to_string()), "on");
         let hosts = (1..).zip(hosts.unwrap_or_default().split(", "));
         let members = hosts
             .skip(workload.members.len())
             .filter_map(|(index, host)| {
-                let like = workload.members.first()?;
+                let first_member = workload.members.first()?;
                 let addresses = self
                     .values
                     .get(&(Subject::Host(host.to_owned()), "address".to_owned()))?;
                 let mut addresses = addresses
                     .iter()
-                    .filter_map(|declared| read_address(&declared.value));
+                    .filter_map(|declared| parse_address(&declared.value));
                 let (address, _) =
-                    addresses.find(|(_, network)| *network == like.network.as_str())?;
+                    addresses.find(|(_, network)| *network == first_member.network.as_str())?;
                 Some(Member {
                     name: format!("{}-{index}", workload.name).parse().ok()?,
                     index,
                     host: host.parse().ok()?,
                     address,
-                    ..like.clone()
+                    ..first_member.clone()
                 })
             });
         members.collect()
@@ -66,7 +66,7 @@ impl Record {
     pub fn has_members_on(&self, host: &str) -> bool {
         let mut placed = self
             .subjects()
-            .filter_map(|subject| self.one(subject, "on"));
+            .filter_map(|subject| self.single_value(subject, "on"));
         placed.any(|hosts| hosts.split(", ").any(|name| name == host))
     }
 
@@ -81,12 +81,12 @@ impl Record {
 
     fn steps(&self, workload: &Workload, steps: &MemberSteps, members: usize) -> Cost {
         let component = &Subject::Component(workload.component.to_string());
-        match &steps.most {
+        match &steps.limit {
             Some((max, otherwise)) if members > self.max_members(component, *max) => {
                 Cost::DataDanger(otherwise.clone())
             }
             Some(_) | None if workload.membership.remove.is_some() => {
-                Cost::Steps(Steps::renewed(steps.steps.clone()))
+                Cost::Steps(Steps::rolling_restart(steps.steps.clone()))
             }
             Some(_) | None => Cost::Procedure(steps.steps.clone()),
         }
@@ -96,7 +96,7 @@ impl Record {
         match max {
             ResizeLimit::Count(count) => count,
             ResizeLimit::ForEach(option, members) => {
-                let declared = self.one(component, option);
+                let declared = self.single_value(component, option);
                 let declared: usize = declared
                     .and_then(|declared| declared.parse().ok())
                     .unwrap_or(0);

@@ -184,7 +184,11 @@ fn what_is_no_setting_is_left_out() {
 }
 
 /// What changes between two texts, with the cost and what is said of it, where the new record knows this leftover.
-fn left(leftover: Leftover, before: &str, after: &str) -> Vec<(String, Option<OptionCost>)> {
+fn changes_with_costs(
+    leftover: Leftover,
+    before: &str,
+    after: &str,
+) -> Vec<(String, Option<OptionCost>)> {
     let mut new = Record::parse(after);
     let component = Subject::Component("a".to_owned());
     let key = (component, leftover.option.to_owned());
@@ -215,7 +219,7 @@ fn what_stays_is_told_with_what_is_described_now() {
         "a user eve, previously not set",
     ];
     let expected = expected.map(|line| (line.to_owned(), None::<OptionCost>));
-    assert_eq!(left(user, before, after), expected);
+    assert_eq!(changes_with_costs(user, before, after), expected);
 
     // Another name does not find the data.
     let stream = Leftover {
@@ -227,7 +231,7 @@ fn what_stays_is_told_with_what_is_described_now() {
         ["OLD (x)", "NEW (x)"].map(|it| format!("component a stream = \"{it}\"\n"));
     let line = "a stream OLD (x) → NEW (x); OLD (x) stays beside NEW (x)";
     let expected = (line.to_owned(), Some(OptionCost::DataDanger));
-    assert_eq!(left(stream, &before, &after), [expected]);
+    assert_eq!(changes_with_costs(stream, &before, &after), [expected]);
 }
 
 #[test]

@@ -23,7 +23,7 @@ impl Record {
             true => Vec::from_iter(builds.iter().copied().map(pushed_pin)),
             false => Vec::new(),
         };
-        let bases: BTreeSet<Image> = builds.into_iter().flat_map(Build::bases).collect();
+        let bases: BTreeSet<Image> = builds.into_iter().flat_map(Build::base_images).collect();
         // No component declares what a Dockerfile reads; such an image is pinned under the name of its program.
         let programs = bases
             .iter()
@@ -40,11 +40,11 @@ impl Record {
         }
         let pins = checked.cluster.inventory.images().iter();
         let unused = pins.filter(|pin| !used.contains(pin.name.as_str()));
-        self.unused = unused
+        self.unused_images = unused
             .map(|pin| Subject::Image(pin.name.to_string()))
             .collect();
         self.values
-            .retain(|(subject, _), _| !self.unused.contains(subject));
+            .retain(|(subject, _), _| !self.unused_images.contains(subject));
         self
     }
 }

@@ -35,14 +35,14 @@ impl Access<'_> {
         let container = format!("{}-{}-1", plan.identity().project(), member.name);
         match self {
             Self::Log { lines, follow } => {
-                format!("docker logs {} {container}", tail(lines, follow))
+                format!("docker logs {} {container}", logs_options(lines, follow))
             }
             Self::Exec {
                 argv: args,
                 terminal,
             } => {
                 let args = shell::line(args.iter().map(|word| word.resolve(fill)));
-                format!("docker exec {} {container} {args}", input(terminal))
+                format!("docker exec {} {container} {args}", exec_options(terminal))
             }
             Self::Probe => format!("docker top {container}"),
         }
@@ -50,12 +50,12 @@ impl Access<'_> {
 }
 
 /// The options of `docker logs` and `kubectl logs`.
-pub(super) fn tail(lines: u32, follow: bool) -> String {
+pub(super) fn logs_options(lines: u32, follow: bool) -> String {
     let follow = if follow { " --follow" } else { "" };
     format!("--tail {lines}{follow}")
 }
 
 /// The options of `docker exec` and `kubectl exec`.
-pub(super) fn input(terminal: bool) -> &'static str {
+pub(super) fn exec_options(terminal: bool) -> &'static str {
     if terminal { "-it" } else { "-i" }
 }

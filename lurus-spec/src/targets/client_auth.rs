@@ -10,7 +10,7 @@ pub(super) fn client_auth(plan: &Plan, group: &Workload) -> Option<&'static str>
     if group.token.is_some() {
         return Some("token");
     }
-    let store = plan.encrypted.get(&group.component)?;
-    let serves = group.tls.as_ref()?.serves.is_some();
+    let store = plan.encryption_states.get(&group.component)?;
+    let serves = group.tls.as_ref()?.server_certificate.is_some();
     (store.authenticates_clients && serves).then_some("certificate")
 }

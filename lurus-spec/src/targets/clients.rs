@@ -13,7 +13,7 @@ use crate::yaml::{Node, map, seq};
 pub(super) const CLIENTS: &str = "clients.json";
 
 /// The file's content. `floating` has the addresses that move between hosts, if the target sets them up.
-pub(super) fn clients(
+pub(super) fn render_clients(
     plan: &Plan,
     index: &Index<'_>,
     fill: &dyn Fn(&Member, &Symbol) -> String,
@@ -57,7 +57,7 @@ pub(super) fn clients(
     let protocols = protocols.map(|(protocol, entries)| (protocol, seq(entries)));
     let body = map([cluster].into_iter().chain(protocols))
         .with("groups", map(groups))
-        .with_filled("flows", map(flows))
-        .with_filled("floating", map(moving));
+        .with_non_empty("flows", map(flows))
+        .with_non_empty("floating", map(moving));
     File::text(body.to_json())
 }

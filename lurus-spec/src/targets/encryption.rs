@@ -15,20 +15,20 @@ use crate::targets::{Target, shell};
 pub type States = BTreeMap<Name, BTreeSet<Encryption>>;
 
 /// The command that prints each member on the engine of this machine, with its state if it serves TLS.
-pub fn of_containers(identity: Identity<'_>) -> String {
+pub fn container_states_command(identity: Identity<'_>) -> String {
     let labels = [
         "com.docker.compose.service",
         &identity.label("encryption"),
         &identity.label(CLIENT_AUTH),
     ];
     let format = labels.map(|label| format!("{{{{.Label \"{label}\"}}}}"));
-    let list = Container::list_as(Some(&identity.project()), &format.join(" "));
+    let list = Container::list_args_with_format(Some(&identity.project()), &format.join(" "));
     shell::line(std::iter::once("docker".to_owned()).chain(list))
 }
 
 /// The same for pods, which are named after their group.
-pub fn of_pods(plan: &Plan) -> String {
-    let (space, word) = (plan.identity().project(), plan.identity().word());
+pub fn pod_states_command(plan: &Plan) -> String {
+    let (space, word) = (plan.identity().project(), plan.identity().label_prefix());
     let label = |name: &str| format!("{{.metadata.labels.{name}}}");
     let (group, state, auth) = (
         label(r"app\.kubernetes\.io/name"),
@@ -46,12 +46,12 @@ struct RunningState<'p> {
     authenticates_clients: bool,
 }
 
-fn running<'p>(plan: &'p Plan, answer: &str) -> Vec<RunningState<'p>> {
+fn parse_running_states<'p>(plan: &'p Plan, output: &str) -> Vec<RunningState<'p>> {
     let members = plan.members().map(|(group, member)| (&member.name, group));
     let groups = plan.workloads.iter().map(|group| (&group.name, group));
     let named = members.chain(groups);
     let named: BTreeMap<&str, _> = named.map(|(name, group)| (name.as_str(), group)).collect();
-    let lines = answer.lines().filter_map(|line| {
+    let lines = output.lines().filter_map(|line| {
         let mut words = line.split_whitespace();
         Some(RunningState {
             group: named.get(words.next()?).copied()?,
@@ -67,8 +67,8 @@ fn running<'p>(plan: &'p Plan, answer: &str) -> Vec<RunningState<'p>> {
 
 /// The plan in the order that is safe for what these commands printed. A store that is about to demand client certificates or a token is updated
 /// after its clients, because the running ones may present none.
-pub fn clients_before_authentication(plan: &Plan, answer: &str) -> Plan {
-    let open = running(plan, answer).into_iter();
+pub fn clients_before_authentication(plan: &Plan, output: &str) -> Plan {
+    let open = parse_running_states(plan, output).into_iter();
     let open =
         open.filter(|one| !one.authenticates_clients && client_auth(plan, one.group).is_some());
     let stores = BTreeMap::from_iter(open.map(|one| (&one.group.component, &one.group.token)));
@@ -82,32 +82,35 @@ pub fn clients_before_authentication(plan: &Plan, answer: &str) -> Plan {
             secrets.any(|(secret, _)| Some(secret) == token.as_ref())
         };
         let order = &mut ordered.order;
-        let own = order.iter().position(|step| &step.component == store);
+        let store_position = order.iter().position(|step| &step.component == store);
         let last_client = order
             .iter()
             .rposition(|step| step.after.contains(store) || has_token(&step.component));
-        if let Some((own, last)) = own.zip(last_client).filter(|(own, last)| own < last) {
-            order[own..=last].rotate_left(1);
+        if let Some((store_position, last)) = store_position
+            .zip(last_client)
+            .filter(|(store_position, last)| store_position < last)
+        {
+            order[store_position..=last].rotate_left(1);
         }
     }
     ordered
 }
 
 /// Reads the states from what these commands printed.
-pub fn states(plan: &Plan, answer: &str) -> States {
+pub fn parse_states(plan: &Plan, output: &str) -> States {
     let mut of_groups: BTreeMap<(&Name, &Name), BTreeSet<Encryption>> = BTreeMap::new();
-    for RunningState { group, state, .. } in running(plan, answer) {
-        if plan.encrypted.contains_key(&group.component) {
+    for RunningState { group, state, .. } in parse_running_states(plan, output) {
+        if plan.encryption_states.contains_key(&group.component) {
             let key = (&group.component, &group.name);
             of_groups.entry(key).or_default().insert(state);
         }
     }
     let mut states = States::new();
-    for ((component, _), own) in of_groups {
+    for ((component, _), group_states) in of_groups {
         let all = states.entry(component.clone()).or_default();
         // Exporters and tasks have no state, whatever that of their servers is.
-        if own.iter().any(|state| state.is_served()) {
-            all.extend(own);
+        if group_states.iter().any(|state| state.is_served()) {
+            all.extend(group_states);
         }
     }
     for all in states.values_mut().filter(|all| all.is_empty()) {

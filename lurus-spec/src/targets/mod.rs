@@ -54,7 +54,7 @@ pub trait Target: Platform {
 
     /// How to change the addresses of hosts while everything keeps running, step by step, for the book. Empty if members are
     /// addressed by name.
-    fn moves(&self, _plan: &Plan) -> Vec<RunbookStep> {
+    fn address_change_steps(&self, _plan: &Plan) -> Vec<RunbookStep> {
         Vec::new()
     }
 
@@ -69,8 +69,8 @@ pub trait Target: Platform {
 
     /// The commands for all acts of one step, in order. A target that can do the same to several members at once has fewer
     /// commands than there are acts.
-    fn commands(&self, plan: &Plan, acts: &[(&Member, &MemberAction)]) -> Vec<String> {
-        each(acts, |member, act| self.command(plan, member, act))
+    fn commands(&self, plan: &Plan, actions: &[(&Member, &MemberAction)]) -> Vec<String> {
+        command_per_action(actions, |member, action| self.command(plan, member, action))
     }
 
     /// The command that runs these words of a workload in one of its members, for a program that asks again and again; `None` if
@@ -129,19 +129,23 @@ fn check_rules(rules: &[Rule], plan: &Plan) -> Report {
     for rule in rules {
         match rule.check {
             Check::Planned(check) => check(plan, &mut report),
-            Check::Described(_) | Check::Accepted(_) | Check::Beside(_) | Check::Deployed(_) => {}
+            Check::Described(_)
+            | Check::Accepted(_)
+            | Check::CrossCluster(_)
+            | Check::Deployed(_) => {}
         }
     }
     report
 }
 
 /// A command for each act that the target can do.
-fn each(
-    acts: &[(&Member, &MemberAction)],
+fn command_per_action(
+    actions: &[(&Member, &MemberAction)],
     command: impl Fn(&Member, &MemberAction) -> Option<String>,
 ) -> Vec<String> {
-    let acts = acts.iter();
-    acts.filter_map(|(member, act)| command(member, act))
+    let actions = actions.iter();
+    actions
+        .filter_map(|(member, action)| command(member, action))
         .collect()
 }
 

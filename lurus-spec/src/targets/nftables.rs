@@ -25,11 +25,11 @@ pub(super) struct Ruleset<'a> {
     /// The networks of operators; empty if they are unknown.
     pub(super) operators: &'a [Cidr],
     /// The owner of the tables that are left alone, in words: `the container engine`.
-    pub(super) others: &'static str,
+    pub(super) other_tables_owner: &'static str,
     /// The rules that let traffic in, by subject.
     pub(super) sections: Vec<(String, Vec<AcceptRule>)>,
     /// Programs of the host with a network of their own.
-    pub(super) inside: Option<BridgeNetwork>,
+    pub(super) bridge_network: Option<BridgeNetwork>,
 }
 
 /// Programs of a host with a network of their own, into which some ports of the host are forwarded. This traffic does not reach
@@ -74,7 +74,7 @@ impl BridgeNetwork {
             let _ = writeln!(out, "        {accept}");
         }
         for (address, ports) in &self.forwarded_ports {
-            let ports = listed(ports);
+            let ports = format_set(ports);
             let _ = writeln!(
                 out,
                 "        ip daddr {address} meta l4proto {{ tcp, udp }} th dport {{ {ports} }} drop"
@@ -98,7 +98,7 @@ impl BridgeNetwork {
 #[derive(Clone, Debug)]
 pub(super) struct AcceptRule {
     /// The interfaces on which the traffic arrives; all if none is named.
-    pub(super) over: &'static [&'static str],
+    pub(super) interfaces: &'static [&'static str],
     pub(super) from: Sources,
     /// The target address on the host; any if none is named.
     pub(super) to: Option<IpAddr>,
@@ -128,7 +128,7 @@ pub(super) enum Callers {
 pub(super) struct Sources(Arc<str>);
 
 impl Sources {
-    pub(super) fn are_everyone(&self) -> bool {
+    pub(super) fn is_everyone(&self) -> bool {
         self.0.is_empty()
     }
 }
@@ -155,7 +155,7 @@ impl Callers {
     }
 
     /// Both these callers and the others.
-    pub(super) fn and(self, others: Self) -> Self {
+    pub(super) fn union(self, others: Self) -> Self {
         match (self, others) {
             (Self::From(mut these), Self::From(those)) => {
                 these.extend(those);
@@ -187,11 +187,11 @@ impl Ruleset<'_> {
              \x20       ip6 saddr fe80::/10 udp sport 547 udp dport 546 accept\n\
              \x20       {}tcp dport {} accept\n",
             header(self.identity.cluster),
-            self.others,
+            self.other_tables_owner,
             Callers::operators(self.operators),
             self.host.ssh_port(),
         );
-        if let Some(inside) = &self.inside {
+        if let Some(inside) = &self.bridge_network {
             let _ = writeln!(out, "        iifname \"{}\" accept", inside.interface);
         }
         let open: BTreeSet<_> = self.host.open_ports.iter().map(|set| set.value).collect();
@@ -214,7 +214,7 @@ impl Ruleset<'_> {
             }
         }
         out += "    }\n";
-        if let Some(inside) = &self.inside {
+        if let Some(inside) = &self.bridge_network {
             out += &inside.render();
         }
         out += "}\n";
@@ -246,8 +246,12 @@ pub(super) fn unit(identity: Identity<'_>) -> String {
 
 impl fmt::Display for AcceptRule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if !self.over.is_empty() {
-            let over: Vec<String> = self.over.iter().map(|name| format!("\"{name}\"")).collect();
+        if !self.interfaces.is_empty() {
+            let over: Vec<String> = self
+                .interfaces
+                .iter()
+                .map(|name| format!("\"{name}\""))
+                .collect();
             write!(f, "iifname {{ {} }} ", over.join(", "))?;
         }
         f.write_str(&self.from.0)?;
@@ -256,15 +260,15 @@ impl fmt::Display for AcceptRule {
             write!(f, "{family} daddr {to} ")?;
         }
         match &self.traffic {
-            Traffic::Tcp(ports) => write!(f, "tcp dport {{ {} }}", listed(ports))?,
-            Traffic::Udp(ports) => write!(f, "udp dport {{ {} }}", listed(ports))?,
+            Traffic::Tcp(ports) => write!(f, "tcp dport {{ {} }}", format_set(ports))?,
+            Traffic::Udp(ports) => write!(f, "udp dport {{ {} }}", format_set(ports))?,
             Traffic::Protocol(number) => write!(f, "ip protocol {number}")?,
         }
         f.write_str(" accept")
     }
 }
 
-fn listed(ports: &BTreeSet<Port>) -> String {
+fn format_set(ports: &BTreeSet<Port>) -> String {
     let ports: Vec<String> = ports.iter().map(ToString::to_string).collect();
     ports.join(", ")
 }

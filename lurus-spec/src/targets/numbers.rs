@@ -5,7 +5,7 @@
 use crate::literal::{Duration, Name, Size};
 
 /// A time as engines and programs in Go read it.
-pub(super) fn seconds(duration: Duration) -> String {
+pub(super) fn format_duration(duration: Duration) -> String {
     let millis = duration.as_millis();
     if millis.is_multiple_of(1000) {
         format!("{}s", millis / 1000)
@@ -15,7 +15,7 @@ pub(super) fn seconds(duration: Duration) -> String {
 }
 
 /// A size in the largest unit that gives a whole number. The units are those of GiB, MiB, KiB and bytes.
-pub(super) fn sized(size: Size, [gib, mib, kib, byte]: [&str; 4]) -> String {
+pub(super) fn format_byte_size(size: Size, [gib, mib, kib, byte]: [&str; 4]) -> String {
     let units = [(1 << 30, gib), (1 << 20, mib), (1 << 10, kib)];
     let bytes = size.bytes();
     match units.iter().find(|(unit, _)| bytes.is_multiple_of(*unit)) {
@@ -25,7 +25,7 @@ pub(super) fn sized(size: Size, [gib, mib, kib, byte]: [&str; 4]) -> String {
 }
 
 /// All numbers below `count`, each once. The name decides which one is first, so that others do not change it.
-pub(super) fn spread(name: &Name, count: u64) -> impl Iterator<Item = u64> {
+pub(super) fn hashed_order(name: &Name, count: u64) -> impl Iterator<Item = u64> {
     // FNV-1a, 64 bits: the same on every machine and in every version, unlike the hasher of the standard library.
     let hash = name.as_str().bytes();
     let hash = hash.fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct PersistentVolumes {
     /// The projects or namespaces of the volumes, such as `project lurus-shop` or `namespace lurus-shop`, each with the command
     /// that stops everything in it.
-    pub spaces: BTreeMap<String, String>,
+    pub namespaces: BTreeMap<String, String>,
     /// The members that use each volume.
     pub volumes: BTreeMap<String, BTreeSet<String>>,
     /// All members, also those without data.
@@ -19,7 +19,7 @@ pub struct PersistentVolumes {
 impl PersistentVolumes {
     /// Adds the data of another file of the same cluster and target.
     pub fn extend(&mut self, other: Self) {
-        self.spaces.extend(other.spaces);
+        self.namespaces.extend(other.namespaces);
         self.members.extend(other.members);
         for (volume, users) in other.volumes {
             self.volumes.entry(volume).or_default().extend(users);
@@ -27,15 +27,15 @@ impl PersistentVolumes {
     }
 
     /// The data that is no longer found when `after` replaces this, one sentence for each case.
-    pub fn lost(&self, after: &Self) -> Vec<String> {
+    pub fn lost_data(&self, after: &Self) -> Vec<String> {
         let mut lost = Vec::new();
-        let removed = |space: &&String| !after.spaces.contains_key(*space);
-        let come = |space: &&String| !self.spaces.contains_key(*space);
-        let removed = self.spaces.keys().filter(removed);
-        for (before, now) in removed.zip(after.spaces.keys().filter(come)) {
+        let removed = |space: &&String| !after.namespaces.contains_key(*space);
+        let is_new = |space: &&String| !self.namespaces.contains_key(*space);
+        let removed = self.namespaces.keys().filter(removed);
+        for (before, now) in removed.zip(after.namespaces.keys().filter(is_new)) {
             lost.push(format!(
                 "{before} becomes {now}: every volume starts empty, and what runs in {before} keeps running until `{}`",
-                self.spaces[before]
+                self.namespaces[before]
             ));
         }
         let removed = self.volumes.keys();
@@ -95,8 +95,8 @@ spec: {claimRef: {name: data-a-1}}
             assert!(text.contains(from), "{from} is not in the old text");
             text.replace(from, to)
         });
-        let kept = |text: &str| target.read_storage(path, text).unwrap();
-        assert_eq!(kept(old).lost(&kept(&new)), expected);
+        let read_volumes = |text: &str| target.read_storage(path, text).unwrap();
+        assert_eq!(read_volumes(old).lost_data(&read_volumes(&new)), expected);
         assert_eq!(
             target.read_storage("notes.txt", &new).unwrap(),
             PersistentVolumes::default()

@@ -12,7 +12,7 @@ impl<'a> Index<'a> {
 
     /// The member of a workload on this host.
     pub(super) fn local_member(&self, workload: &Name, port: &str, host: &HostName) -> &'a Member {
-        self.serving(workload, port, host)
+        self.serving_members(workload, port, host)
             .first()
             .expect("a checked plan refers to members beside that exist")
     }

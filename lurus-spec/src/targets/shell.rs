@@ -13,7 +13,7 @@ pub(super) fn line<T: AsRef<str>>(args: impl IntoIterator<Item = T>) -> String {
         if !line.is_empty() {
             line.push(' ');
         }
-        line += &quoted(word.as_ref());
+        line += &quote_word(word.as_ref());
     }
     line
 }
@@ -46,11 +46,11 @@ pub(super) enum Terminal {
 }
 
 /// A command line for a shell on another machine. If quoting is needed, it is quoted for both shells.
-pub(super) fn remote(host: &str, command: &str, terminal: Terminal) -> String {
+pub(super) fn remote_command(host: &str, command: &str, terminal: Terminal) -> String {
     let command = if command.split(' ').all(needs_no_quotes) {
         command.into()
     } else {
-        quoted(command)
+        quote_word(command)
     };
     let ssh = match terminal {
         Terminal::None => "ssh",
@@ -61,7 +61,7 @@ pub(super) fn remote(host: &str, command: &str, terminal: Terminal) -> String {
 
 /// One word, in double quotes if it contains single quotes. Not `shlex`, which quotes `a=b` and changes quotes within a word:
 /// people read these lines, and containers are recreated when their commands change.
-fn quoted(word: &str) -> Cow<'_, str> {
+fn quote_word(word: &str) -> Cow<'_, str> {
     if needs_no_quotes(word) {
         return word.into();
     }
@@ -87,7 +87,7 @@ fn needs_no_quotes(word: &str) -> bool {
 }
 
 /// The command that prints the password of a login, and fails without one. It is no argument of any process.
-pub(super) fn password(login: &RegistryLogin, file: &str) -> String {
+pub(super) fn password_command(login: &RegistryLogin, file: &str) -> String {
     let [direct, command] = login.variables();
     let stored = line([
         "sed",
@@ -128,22 +128,25 @@ mod tests {
 
     #[test]
     fn a_line_is_taken_apart_as_a_shell_does() {
-        for said in [
+        for argv in [
             &["sh", "-c", "kill -HUP 1"][..],
             &["nft", "-f", "/etc/nftables.conf"],
         ] {
-            assert_eq!(split_words(&line(said)), said);
+            assert_eq!(split_words(&line(argv)), argv);
         }
     }
 
     #[test]
     fn two_shells_read_back_the_same_words() {
         let check = |args: &[&str], expected: &str| {
-            assert_eq!(remote("a", &line(args), Terminal::None), expected);
+            assert_eq!(remote_command("a", &line(args), Terminal::None), expected);
         };
         check(&["cli", "ping"], "ssh a cli ping");
         check(&["echo", "a b"], "ssh a \"echo 'a b'\"");
         check(&["echo", "$HOME"], r#"ssh a "echo '\$HOME'""#);
-        assert_eq!(remote("a", "run", Terminal::Allocated), "ssh -t a run");
+        assert_eq!(
+            remote_command("a", "run", Terminal::Allocated),
+            "ssh -t a run"
+        );
     }
 }

@@ -27,12 +27,12 @@ pub struct CertificateHolder<'p> {
     /// The names in its certificate; empty if it only verifies others.
     pub names: BTreeSet<String>,
     /// Those of them that a certificate must have if a team brings its own: host names only while an application uses them.
-    pub required: BTreeSet<String>,
+    pub required_names: BTreeSet<String>,
 }
 
 impl CertificateHolder<'_> {
     /// The file in which those that [tell](CertificateHolder::exports_metrics) find when certificates end, as metrics.
-    pub const ENDS: &'static str = "ends.prom";
+    pub const EXPIRY_FILE: &'static str = "ends.prom";
 
     /// Whether its program passes on the metrics in its folder: its command names the folder.
     pub fn exports_metrics(&self) -> bool {
@@ -40,7 +40,7 @@ impl CertificateHolder<'_> {
     }
 
     /// The command in a member, word by word, if this cost is a reload.
-    pub fn reload(cost: &Cost) -> Option<Vec<String>> {
+    pub fn reload_command(cost: &Cost) -> Option<Vec<String>> {
         let Cost::Reload(how) = cost else { return None };
         Some(shell::split_words(how))
     }
@@ -62,18 +62,21 @@ pub fn holders<'p>(target: &dyn Target, plan: &'p Plan) -> Vec<CertificateHolder
     for workload in &plan.workloads {
         let Some(tls) = &workload.tls else { continue };
         let mut add = |name: &'p Name, members: &'p [Member], folder: String| {
-            let (mut names, mut required) = (BTreeSet::new(), BTreeSet::new());
-            if let Some(serves) = &tls.serves {
-                let fronts = serves.fronts.iter().filter_map(|name| plan.workload(name));
+            let (mut names, mut required_names) = (BTreeSet::new(), BTreeSet::new());
+            if let Some(serves) = &tls.server_certificate {
+                let fronts = serves
+                    .passthrough_proxies
+                    .iter()
+                    .filter_map(|name| plan.workload(name));
                 let fronts = fronts.flat_map(|front| &front.members);
                 for member in members.iter().chain(fronts) {
-                    required.extend(reached[&member.name].iter().cloned());
-                    required.extend(host_name(member).filter(|_| is_any_named));
+                    required_names.extend(reached[&member.name].iter().cloned());
+                    required_names.extend(host_name(member).filter(|_| is_any_named));
                     names.extend(host_name(member));
                 }
-                required.extend(serves.names.iter().cloned());
-                names.extend(required.iter().cloned());
-                if serves.advertises {
+                required_names.extend(serves.names.iter().cloned());
+                names.extend(required_names.iter().cloned());
+                if serves.advertises_peers {
                     names.extend(workload.members.iter().filter_map(host_name));
                 }
             }
@@ -84,7 +87,7 @@ pub fn holders<'p>(target: &dyn Target, plan: &'p Plan) -> Vec<CertificateHolder
                 members,
                 folder: format!("{folder}/{name}"),
                 names,
-                required,
+                required_names,
             });
         };
         let (on, tls) = (target.name(), Tls::FOLDER);
@@ -107,8 +110,8 @@ pub fn holders<'p>(target: &dyn Target, plan: &'p Plan) -> Vec<CertificateHolder
 }
 
 /// The addresses that move between hosts and lead to a workload.
-pub(super) fn floating(plan: &Plan, workload: &Workload) -> impl Iterator<Item = String> {
-    let all = plan.floating.iter();
-    let own = all.filter(|floating| floating.group == workload.name);
-    own.map(|floating| floating.ip.to_string())
+pub(super) fn floating_addresses(plan: &Plan, workload: &Workload) -> impl Iterator<Item = String> {
+    let all = plan.floating_ips.iter();
+    let workload_addresses = all.filter(|floating| floating.group == workload.name);
+    workload_addresses.map(|floating| floating.ip.to_string())
 }

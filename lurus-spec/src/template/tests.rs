@@ -206,7 +206,7 @@ fn what_cannot_be_checked_is_said() {
 
 #[test]
 fn constructs_that_a_template_must_not_use() {
-    let computes = |text: &str| format!("line 1: `{text}`: {COMPUTES}");
+    let computes = |text: &str| format!("line 1: `{text}`: {NO_LOGIC_MESSAGE}");
     check("{{len peers}}", &[&computes("len")]);
     check("{{lookup peers 0}}", &[&computes("lookup")]);
     check("{{#if (eq port 1)}}{{/if}}", &[&computes("eq")]);

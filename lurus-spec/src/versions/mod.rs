@@ -16,7 +16,7 @@ use std::fmt;
 use crate::literal::Image;
 use crate::promql::Feature;
 
-pub(crate) use pins::usual_pin;
+pub(crate) use pins::default_pin;
 pub(crate) use programs::PROGRAMS;
 
 /// A program and its known releases.
@@ -29,13 +29,13 @@ pub struct Program {
     /// A tag without faults that cause a warning; empty if there is no such image.
     pub recommended: &'static str,
     /// The source of the support dates.
-    pub support: &'static str,
+    pub support_source: &'static str,
     /// Its release lines, newest first. Nothing is known about lines that are not listed.
     pub lines: &'static [ReleaseLine],
     /// Generated settings that not every release understands.
-    pub needs: &'static [Need],
+    pub requirements: &'static [VersionRequirement],
     /// Known faults of some releases, the worst first.
-    pub faults: &'static [KnownBug],
+    pub known_bugs: &'static [KnownBug],
 }
 
 /// Releases that get fixes together: 16 of PostgreSQL, 3.5 of etcd.
@@ -44,12 +44,12 @@ pub struct ReleaseLine {
     /// The numbers with which their versions begin.
     pub line: &'static str,
     /// The last day of support, as `2027-04-30`, or its month, as `2027-04`.
-    pub ends: &'static str,
+    pub end_of_life: &'static str,
 }
 
 /// A setting in a generated file that some releases do not understand.
 #[derive(Clone, Copy, Debug)]
-pub struct Need {
+pub struct VersionRequirement {
     /// The kind of component whose files say it, as the manual calls it.
     pub kind: &'static str,
     /// The words in the file.
@@ -57,7 +57,7 @@ pub struct Need {
     /// The first release that understands them.
     pub since: &'static str,
     /// The effect with an older release, as the end of "With an older release …".
-    pub otherwise: &'static str,
+    pub effect_if_older: &'static str,
     /// Where that is known from.
     pub source: &'static str,
 }
@@ -70,9 +70,9 @@ pub struct KnownBug {
     /// The first release that has it; none when all old ones do.
     pub since: Option<&'static str>,
     /// The first release without it, of each line in which it was fixed, the oldest first; none when no release fixes it.
-    pub fixed: &'static [&'static str],
+    pub fixed_in: &'static [&'static str],
     /// Whether the compiler warns about it. Otherwise only `cargo xtask pins` shows it: it is rare, or no published image fixes it.
-    pub warned: bool,
+    pub causes_warning: bool,
     /// Where that is known from.
     pub source: &'static str,
 }
@@ -120,12 +120,12 @@ impl Version {
 
     /// Whether this is a release or a newer one. A floating tag points to the newest that it covers.
     fn is_at_least(&self, release: &str) -> bool {
-        let release = known(release);
+        let release = parse_known_version(release);
         self.floats_over(&release) || *self >= release
     }
 
     /// Whether this release of Prometheus has a part of an expression.
-    pub fn has(&self, feature: &Feature) -> bool {
+    pub fn has_feature(&self, feature: &Feature) -> bool {
         feature.since.is_none_or(|since| self.is_at_least(since))
             && !feature.until.is_some_and(|until| self.is_at_least(until))
     }
@@ -165,37 +165,41 @@ impl fmt::Display for Version {
 impl Program {
     /// The program in an image; none when nothing is known of it.
     pub fn of(image: &Image) -> Option<&'static Self> {
-        let ends = |with: &&str| {
+        let has_suffix = |with: &&str| {
             let before = image.repository().strip_suffix(*with);
             before.is_some_and(|before| before.is_empty() || before.ends_with('/'))
         };
         let mut programs = PROGRAMS.iter();
-        programs.find(|program| program.repositories.iter().any(&ends))
+        programs.find(|program| program.repositories.iter().any(&has_suffix))
     }
 
     /// The faults of a release, the worst first.
-    pub fn faults_of(&self, version: &Version) -> impl Iterator<Item = &'static KnownBug> {
-        self.faults.iter().filter(|fault| fault.is_in(version))
+    pub fn bugs_of(&self, version: &Version) -> impl Iterator<Item = &'static KnownBug> {
+        self.known_bugs.iter().filter(|bug| bug.affects(version))
     }
 
     /// Whether a release is so much newer than all known ones that it is probably a typing error: `1.308` for `1.30.9`. A few
     /// years of new releases are not.
-    pub fn doubts(&self, version: &Version) -> bool {
-        let faults = self.faults.iter().flat_map(|fault| fault.fixed);
+    pub fn is_implausible(&self, version: &Version) -> bool {
+        let bugs = self.known_bugs.iter().flat_map(|bug| bug.fixed_in);
         let lines = self.lines.iter().map(|line| &line.line);
         let good = [self.recommended]
             .into_iter()
             .filter(|good| !good.is_empty());
-        let seen: Vec<Version> = faults
+        let known_versions: Vec<Version> = bugs
             .chain(lines)
             .copied()
             .chain(good)
-            .map(known)
+            .map(parse_known_version)
             .collect();
         (0..version.numbers.len()).any(|at| {
             let (before, number) = (&version.numbers[..at], version.numbers[at]);
-            let same = seen.iter().filter(|seen| seen.numbers.starts_with(before));
-            let newest = same.filter_map(|seen| seen.numbers.get(at)).max();
+            let same = known_versions
+                .iter()
+                .filter(|known_versions| known_versions.numbers.starts_with(before));
+            let newest = same
+                .filter_map(|known_versions| known_versions.numbers.get(at))
+                .max();
             newest.is_some_and(|newest| number > newest.saturating_mul(2).saturating_add(10))
         })
     }
@@ -203,16 +207,16 @@ impl Program {
     /// The line of a release, when it is known.
     pub fn line_of(&self, version: &Version) -> Option<&'static ReleaseLine> {
         self.lines.iter().find(|line| {
-            let line = known(line.line);
+            let line = parse_known_version(line.line);
             version.numbers.starts_with(&line.numbers)
         })
     }
 
     /// The oldest release, from this one on, without a fault that causes a warning.
     pub(crate) fn first_fixed(&self, version: &Version) -> Option<Version> {
-        let fixes = self.faults.iter().flat_map(|fault| fault.fixed);
-        let newer = fixes.map(|fixed| known(fixed));
-        let is_good = |release: &Version| self.faults_of(release).all(|fault| !fault.warned);
+        let fixes = self.known_bugs.iter().flat_map(|bug| bug.fixed_in);
+        let newer = fixes.map(|fixed| parse_known_version(fixed));
+        let is_good = |release: &Version| self.bugs_of(release).all(|bug| !bug.causes_warning);
         newer
             .filter(|fixed| fixed > version && is_good(fixed))
             .min()
@@ -222,12 +226,12 @@ impl Program {
 impl ReleaseLine {
     /// Whether its support has ended on a day, as `2026-12-18`. A month ends with its last day.
     pub fn has_ended(&self, today: &str) -> bool {
-        let today = today.get(..self.ends.len());
-        today.is_some_and(|today| self.ends < today)
+        let today = today.get(..self.end_of_life.len());
+        today.is_some_and(|today| self.end_of_life < today)
     }
 }
 
-impl Need {
+impl VersionRequirement {
     /// Whether a release understands it.
     pub(crate) fn is_met(&self, version: &Version) -> bool {
         version.is_at_least(self.since)
@@ -236,11 +240,18 @@ impl Need {
 
 impl KnownBug {
     /// Whether a release has this fault. Releases between two fixed lines may be older than the fix.
-    pub(crate) fn is_in(&self, version: &Version) -> bool {
-        if self.since.is_some_and(|since| *version < known(since)) {
+    pub(crate) fn affects(&self, version: &Version) -> bool {
+        if self
+            .since
+            .is_some_and(|since| *version < parse_known_version(since))
+        {
             return false;
         }
-        let fixed: Vec<Version> = self.fixed.iter().map(|fixed| known(fixed)).collect();
+        let fixed: Vec<Version> = self
+            .fixed_in
+            .iter()
+            .map(|fixed| parse_known_version(fixed))
+            .collect();
         if fixed.iter().any(|fixed| version.floats_over(fixed)) {
             return false;
         }
@@ -253,8 +264,8 @@ impl KnownBug {
     /// The first release with the fix, for users of this version: in the same line, or else in the next line that has a
     /// fix.
     pub fn fixed_for(&self, version: &Version) -> Option<&'static str> {
-        let mut fixed = self.fixed.iter().copied();
-        fixed.find(|fixed| known(fixed) > *version)
+        let mut fixed = self.fixed_in.iter().copied();
+        fixed.find(|fixed| parse_known_version(fixed) > *version)
     }
 }
 
@@ -271,7 +282,7 @@ pub(crate) fn updated_postgres(built: &Image) -> Option<Version> {
 }
 
 /// A version of the table, which a test reads whole.
-fn known(text: &str) -> Version {
+fn parse_known_version(text: &str) -> Version {
     Version::parse(text).expect("the table has versions only")
 }
 

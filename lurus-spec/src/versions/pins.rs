@@ -37,7 +37,7 @@ const PINS: &[(&str, &str)] = &[
 ];
 
 /// The pin of the image that built-in products ask for by this name.
-pub(crate) fn usual_pin(name: &str) -> Option<&'static str> {
-    let found = PINS.iter().find(|(own, _)| *own == name);
+pub(crate) fn default_pin(name: &str) -> Option<&'static str> {
+    let found = PINS.iter().find(|(pin_name, _)| *pin_name == name);
     found.map(|(_, image)| *image)
 }

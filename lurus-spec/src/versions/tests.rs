@@ -44,8 +44,8 @@ fn a_fault_is_in_the_releases_before_the_fix_of_their_line() {
     let fault = KnownBug {
         effect: "stops",
         since: Some("1.9.5"),
-        fixed: &["1.30.7", "1.31.9"],
-        warned: true,
+        fixed_in: &["1.30.7", "1.31.9"],
+        causes_warning: true,
         source: "here",
     };
     for (release, is_in, fixed) in [
@@ -61,15 +61,15 @@ fn a_fault_is_in_the_releases_before_the_fix_of_their_line() {
         ("1.26", true, Some("1.30.7")),
     ] {
         let release = version(release);
-        assert_eq!(fault.is_in(&release), is_in, "{release}");
+        assert_eq!(fault.affects(&release), is_in, "{release}");
         assert_eq!(fault.fixed_for(&release), fixed, "{release}");
     }
     let not_fixed = KnownBug {
         since: None,
-        fixed: &[],
+        fixed_in: &[],
         ..fault
     };
-    assert!(not_fixed.is_in(&version("99")));
+    assert!(not_fixed.affects(&version("99")));
 }
 
 #[test]
@@ -77,29 +77,32 @@ fn the_table_can_be_read_and_proposes_what_is_good() {
     for program in PROGRAMS {
         let name = program.name;
         let lines = program.lines.iter().map(|line| line.line);
-        let needs = program.needs.iter().map(|need| need.since);
-        let faults = program.faults.iter();
-        let fixed = faults.flat_map(|fault| fault.fixed.iter().copied().chain(fault.since));
+        let needs = program.requirements.iter().map(|need| need.since);
+        let faults = program.known_bugs.iter();
+        let fixed = faults.flat_map(|fault| fault.fixed_in.iter().copied().chain(fault.since));
         for text in lines.chain(needs).chain(fixed) {
             assert_eq!(version(text).to_string(), text, "{name}");
         }
-        for fault in program.faults {
-            let fixed: Vec<Version> = fault.fixed.iter().map(|fixed| version(fixed)).collect();
+        for fault in program.known_bugs {
+            let fixed: Vec<Version> = fault.fixed_in.iter().map(|fixed| version(fixed)).collect();
             assert!(fixed.is_sorted(), "{name}: {}", fault.effect);
         }
         for line in program.lines {
-            let is_day = line.ends.len() == "2027-04-30".len();
-            assert!(is_day || line.ends.len() == "2027-04".len(), "{name}");
+            let is_day = line.end_of_life.len() == "2027-04-30".len();
+            assert!(
+                is_day || line.end_of_life.len() == "2027-04".len(),
+                "{name}"
+            );
         }
         if program.recommended.is_empty() {
             continue;
         }
         let good = version(program.recommended);
         assert!(
-            program.needs.iter().all(|need| need.is_met(&good)),
+            program.requirements.iter().all(|need| need.is_met(&good)),
             "{name}"
         );
-        let mut left = program.faults_of(&good).filter(|fault| fault.warned);
+        let mut left = program.bugs_of(&good).filter(|fault| fault.causes_warning);
         assert_eq!(left.next().map(|fault| fault.effect), None, "{name} {good}");
     }
 }
@@ -124,7 +127,7 @@ fn a_release_that_a_slip_makes_is_doubted_and_one_of_tomorrow_is_not() {
         let image: Image = image.parse().unwrap();
         Program::of(&image)
             .unwrap()
-            .doubts(&Version::of(&image).unwrap())
+            .is_implausible(&Version::of(&image).unwrap())
     };
     for error in [
         "nginx:1.309-alpine",

@@ -78,7 +78,7 @@ pub fn documents<'a>(header: &str, nodes: impl IntoIterator<Item = &'a Node>) ->
 
 /// Adds a key to a YAML document, in a line of its own that begins at this column. Its value has to follow, further to the right.
 pub fn key(out: &mut String, key: &str, column: usize) {
-    print::key(out, key, column);
+    print::append_key(out, key, column);
 }
 
 /// A [`Node::Map`] with these entries, in this order.
@@ -142,7 +142,7 @@ impl Node {
     /// As [`Node::with`].
     #[must_use]
     #[track_caller]
-    pub fn with_filled(self, key: impl Into<Key>, value: impl Into<Node>) -> Node {
+    pub fn with_non_empty(self, key: impl Into<Key>, value: impl Into<Node>) -> Node {
         let value = value.into();
         if value.is_empty() {
             self
@@ -161,12 +161,12 @@ impl Node {
     }
 
     /// Whether any string that is a value (no key) is so.
-    pub fn any_string(&self, is_so: &dyn Fn(&str) -> bool) -> bool {
+    pub fn any_string(&self, predicate: &dyn Fn(&str) -> bool) -> bool {
         match self {
             Node::Null | Node::Bool(_) | Node::Int(_) => false,
-            Node::Str(text) | Node::Block(text) => is_so(text),
-            Node::Seq(items) => items.iter().any(|item| item.any_string(is_so)),
-            Node::Map(entries) => entries.iter().any(|(_, value)| value.any_string(is_so)),
+            Node::Str(text) | Node::Block(text) => predicate(text),
+            Node::Seq(items) => items.iter().any(|item| item.any_string(predicate)),
+            Node::Map(entries) => entries.iter().any(|(_, value)| value.any_string(predicate)),
         }
     }
 
@@ -224,7 +224,7 @@ impl Node {
     /// # Panics
     /// A map has a key twice.
     pub fn print(&self, out: &mut String, column: usize) {
-        print::tree(out, Format::Yaml, self, column, &|_, _, _| {});
+        print::append_tree(out, Format::Yaml, self, column, &|_, _, _| {});
     }
 
     /// The tree as one JSON document, indented by two spaces, which ends with a line break.
@@ -233,7 +233,7 @@ impl Node {
     /// A map has a key twice.
     pub fn to_json(&self) -> String {
         let mut out = String::new();
-        print::tree(&mut out, Format::Json, self, 0, &|_, _, _| {});
+        print::append_tree(&mut out, Format::Json, self, 0, &|_, _, _| {});
         out.push('\n');
         out
     }

@@ -22,7 +22,7 @@ pub(super) enum Format {
 pub(super) type OnString<'a> = dyn Fn(&Node, Range<usize>, usize) + 'a;
 
 /// Appends a tree whose lines begin at this column.
-pub(super) fn tree(
+pub(super) fn append_tree(
     out: &mut String,
     format: Format,
     node: &Node,
@@ -32,22 +32,22 @@ pub(super) fn tree(
     append(out, format, node, column, column, on_string);
 }
 
-/// Appends a string as [`tree`] has printed another one at this column.
-pub(super) fn string(out: &mut String, format: Format, node: &Node, column: usize) {
+/// Appends a string as [`append_tree`] has printed another one at this column.
+pub(super) fn append_string(out: &mut String, format: Format, node: &Node, column: usize) {
     // The serializer indents the lines of a block by one step.
-    let margin = column.saturating_sub(STEP);
+    let margin = column.saturating_sub(INDENT);
     append(out, format, node, margin, column, &|_, _, _| {});
 }
 
 /// Appends a key whose value follows in lines of its own.
-pub(super) fn key(out: &mut String, key: &str, column: usize) {
+pub(super) fn append_key(out: &mut String, key: &str, column: usize) {
     let entry = Node::Map(vec![(key.to_owned().into(), Node::Null)]);
     entry.print(out, column);
     out.truncate(out.len() - " null\n".len());
     out.push('\n');
 }
 
-const STEP: usize = 2;
+const INDENT: usize = 2;
 
 fn append(
     out: &mut String,
@@ -63,7 +63,7 @@ fn append(
         margin,
         on_string,
     };
-    let value = Placed {
+    let value = PositionedNode {
         printer: &printer,
         node,
         column,
@@ -77,7 +77,7 @@ fn append(
 
 fn yaml(out: &mut impl fmt::Write, value: &impl Serialize) {
     let options = serde_yaml::ser_options! {
-        indent_step: STEP,
+        indent_step: INDENT,
         compact_list_indent: false,
         prefer_block_scalars: false,
         min_fold_chars: 0,
@@ -173,23 +173,23 @@ impl Printer<'_> {
 }
 
 /// A node, and the column at which its further lines begin.
-struct Placed<'a> {
+struct PositionedNode<'a> {
     printer: &'a Printer<'a>,
     node: &'a Node,
     column: usize,
 }
 
-impl Serialize for Placed<'_> {
+impl Serialize for PositionedNode<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let Self {
             printer,
             node,
             column,
         } = *self;
-        let inner = |node| Placed {
+        let inner = |node| PositionedNode {
             printer,
             node,
-            column: column + STEP,
+            column: column + INDENT,
         };
         match node {
             Node::Null => serializer.serialize_unit(),
@@ -205,7 +205,7 @@ impl Serialize for Placed<'_> {
             }
             Node::Seq(items) => serializer.collect_seq(items.iter().map(inner)),
             Node::Map(entries) => {
-                refuse_repeated(entries);
+                assert_unique_keys(entries);
                 let mut map = serializer.serialize_map(Some(entries.len()))?;
                 for (key, value) in entries {
                     printer.key(&mut map, key)?;
@@ -217,7 +217,7 @@ impl Serialize for Placed<'_> {
     }
 }
 
-impl Placed<'_> {
+impl PositionedNode<'_> {
     fn string<S: Serializer>(&self, text: &str, serializer: S) -> Result<S::Ok, S::Error> {
         let is_block = matches!(self.node, Node::Block(_));
         match self.printer.format {
@@ -236,9 +236,13 @@ impl Placed<'_> {
 /// where indentation is read, no line break that only some readers know.
 fn fits_literal_block(text: &str) -> bool {
     let bytes = text.as_bytes();
-    let stands = |byte: &u8| matches!(byte, b' '..=b'~' | b'\n' | b'\t');
+    let is_printable = |byte: &u8| matches!(byte, b' '..=b'~' | b'\n' | b'\t');
     // Without an early exit, the bytes of a chunk are checked in parallel.
-    let all_stand = |chunk: &[u8]| chunk.iter().fold(true, |all, byte| all & stands(byte));
+    let all_printable = |chunk: &[u8]| {
+        chunk
+            .iter()
+            .fold(true, |all, byte| all & is_printable(byte))
+    };
     let escaped = |c| c != '\n' && c != '\t' && needs_escape(c);
     // Between them a line begins with a tab, or ends with a space or a tab.
     let hidden = |pair: &[u8; 2]| matches!(pair, b"\n\t" | b" \n" | b"\t\n");
@@ -249,7 +253,7 @@ fn fits_literal_block(text: &str) -> bool {
             .fold(false, |any, pair| any | hidden(pair));
     let empty = text.bytes().all(|byte| byte == b'\n');
     // Nearly all text is ASCII, which is faster to check.
-    let plain = || bytes.chunks(64).all(all_stand) || !text.contains(escaped);
+    let plain = || bytes.chunks(64).all(all_printable) || !text.contains(escaped);
     !empty && !invisible && plain()
 }
 
@@ -267,8 +271,8 @@ fn is_plain(text: &str) -> bool {
 
 /// Digests that begin with a digit have to be quoted. So all of them are: a new one then changes no more of its line than itself.
 fn is_digest(text: &str) -> bool {
-    const SHORTEST: usize = 16;
-    text.len() >= SHORTEST && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+    const MIN_LENGTH: usize = 16;
+    text.len() >= MIN_LENGTH && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 /// Words that some reader of YAML 1.1 or 1.2 takes for null, for a truth value or for a number. Those that begin with `.` or `~` are never
@@ -290,7 +294,7 @@ fn needs_escape(c: char) -> bool {
 }
 
 /// A repeated key is dropped by one reader and refused by the next, so it must not be printed.
-fn refuse_repeated(entries: &[(Key, Node)]) {
+fn assert_unique_keys(entries: &[(Key, Node)]) {
     let refuse = |key: &str| panic!("the key {key:?} stands twice in one map");
     // Nearly all maps are so small that looking at each pair costs less than sorting them.
     if entries.len() <= 16 {

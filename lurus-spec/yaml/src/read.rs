@@ -19,7 +19,7 @@ pub struct Document {
     /// The value of its first document; `None` if it is empty.
     pub root: Option<Spanned>,
     /// Where another document begins, which is not read.
-    pub next: Option<usize>,
+    pub next_document: Option<usize>,
 }
 
 /// A value and its position. For an alias: the position of the anchor's value.
@@ -49,7 +49,7 @@ pub struct Scalar {
     pub text: String,
     /// Whether it stands there without quotes, so that `~` means nothing at all.
     pub plain: bool,
-    notation: QuoteStyle,
+    quote_style: QuoteStyle,
 }
 
 /// How a text is written, as far as its places depend on it.
@@ -93,16 +93,16 @@ pub fn read(text: &str) -> Result<Document, ParseError> {
         if let Some(root) =
             first.take_if(|_| is_end || matches!(event, Event::DocumentStart { .. }))
         {
-            let next = reader.begin(span);
-            let says_something = |line: &str| {
+            let next = reader.start_offset(span);
+            let has_content = |line: &str| {
                 let line = line.trim();
                 !(line.is_empty() || line.starts_with('#') || matches!(line, "---" | "..."))
             };
-            let is_more = !is_end && text[next..].lines().any(says_something);
+            let is_more = !is_end && text[next..].lines().any(has_content);
             return Ok(Document {
                 // A file of comments is a document of nothing.
                 root: Some(root).filter(|root| !root.is_null()),
-                next: is_more.then_some(next),
+                next_document: is_more.then_some(next),
             });
         }
         if is_end {
@@ -128,14 +128,14 @@ impl<'t> Reader<'t> {
             Some(Ok(next)) => Ok(next),
             Some(Err(error)) => {
                 let at = error.marker().byte_offset();
-                Err(mistake(at.unwrap_or(self.text.len()), error.info()))
+                Err(parse_error(at.unwrap_or(self.text.len()), error.info()))
             }
-            None => Err(mistake(self.text.len(), "the file ends too early")),
+            None => Err(parse_error(self.text.len(), "the file ends too early")),
         }
     }
 
     fn value(&mut self, event: Event<'t>, span: Span) -> Result<Spanned, ParseError> {
-        let begin = self.begin(span);
+        let begin = self.start_offset(span);
         #[expect(
             clippy::wildcard_enum_match_arm,
             reason = "the parser may come to know more events; none of them is a value"
@@ -152,7 +152,7 @@ impl<'t> Reader<'t> {
                     text: text.into_owned(),
                     // A tag says of what type it is, and every type is text here.
                     plain: matches!(style, ScalarStyle::Plain { .. }) && tag.is_none(),
-                    notation: match style {
+                    quote_style: match style {
                         ScalarStyle::SingleQuoted { .. } => QuoteStyle::Single,
                         ScalarStyle::DoubleQuoted { .. } => QuoteStyle::Double,
                         // Of a block, the source begins with its first sign.
@@ -163,7 +163,7 @@ impl<'t> Reader<'t> {
             }
             Event::SequenceStart { anchor_id, .. } => (self.items()?, anchor_id),
             Event::MappingStart { anchor_id, .. } => (self.entries()?, anchor_id),
-            Event::Alias { anchor_id, .. } => return self.copy(anchor_id, span),
+            Event::Alias { anchor_id, .. } => return self.expand_alias(anchor_id, span),
             _ => return Err(self.error(span, "a value is missing here")),
         };
         let end = span.byte_range().map_or(begin, |range| range.end);
@@ -179,14 +179,14 @@ impl<'t> Reader<'t> {
     }
 
     /// The value of an alias.
-    fn copy(&mut self, anchor: usize, span: Span) -> Result<Spanned, ParseError> {
+    fn expand_alias(&mut self, anchor: usize, span: Span) -> Result<Spanned, ParseError> {
         let Some(yaml_node) = self.anchors.get(&anchor) else {
             return Err(self.error(span, "this alias stands inside of what it stands for"));
         };
         self.expanded += yaml_node.size();
         if self.expanded > MAX_ALIAS_EXPANSION {
-            let why = format!("aliases stand for more than {MAX_ALIAS_EXPANSION} values here");
-            return Err(self.error(span, &why));
+            let message = format!("aliases stand for more than {MAX_ALIAS_EXPANSION} values here");
+            return Err(self.error(span, &message));
         }
         Ok(yaml_node.clone())
     }
@@ -210,35 +210,35 @@ impl<'t> Reader<'t> {
                 (event, span) => self.value(event, span)?,
             };
             let Value::Text(name) = &key.value else {
-                let why = "a key must be a word, not a list or a table";
-                return Err(mistake(key.source.start, why));
+                let message = "a key must be a word, not a list or a table";
+                return Err(parse_error(key.source.start, message));
             };
             let (event, span) = self.next()?;
             if name.plain && name.text == "<<" {
-                let at = self.begin(span);
-                merged.extend(others(self.value(event, span)?, at)?);
+                let at = self.start_offset(span);
+                merged.extend(merged_entries(self.value(event, span)?, at)?);
                 continue;
             }
-            if has(&entries, &name.text) {
-                let why = format!("`{}` stands here twice", name.text);
-                return Err(mistake(key.source.start, why));
+            if has_key(&entries, &name.text) {
+                let message = format!("`{}` stands here twice", name.text);
+                return Err(parse_error(key.source.start, message));
             }
             let value = self.value(event, span)?;
             entries.push((key, value));
         }
         for (key, value) in merged {
-            if !has(&entries, key.text().unwrap_or_default()) {
+            if !has_key(&entries, key.text().unwrap_or_default()) {
                 entries.push((key, value));
             }
         }
         Ok(Value::Map(entries))
     }
 
-    fn error(&self, span: Span, why: &str) -> ParseError {
-        mistake(self.begin(span), why)
+    fn error(&self, span: Span, message: &str) -> ParseError {
+        parse_error(self.start_offset(span), message)
     }
 
-    fn begin(&self, span: Span) -> usize {
+    fn start_offset(&self, span: Span) -> usize {
         let begin = span
             .byte_range()
             .map_or(self.text.len(), |range| range.start);
@@ -246,19 +246,19 @@ impl<'t> Reader<'t> {
     }
 }
 
-fn mistake(at: usize, why: impl Into<String>) -> ParseError {
+fn parse_error(at: usize, message: impl Into<String>) -> ParseError {
     ParseError {
         at,
-        why: why.into(),
+        why: message.into(),
     }
 }
 
-fn has(entries: &[(Spanned, Spanned)], name: &str) -> bool {
+fn has_key(entries: &[(Spanned, Spanned)], name: &str) -> bool {
     entries.iter().any(|(key, _)| key.text() == Some(name))
 }
 
 /// The entries that `<<` adds to a table: those of another table, or of several, where earlier ones take precedence.
-fn others(yaml_node: Spanned, at: usize) -> Result<Vec<(Spanned, Spanned)>, ParseError> {
+fn merged_entries(yaml_node: Spanned, at: usize) -> Result<Vec<(Spanned, Spanned)>, ParseError> {
     let tables = match yaml_node.value {
         Value::Seq(items) => items,
         Value::Map(_) | Value::Text(_) => vec![yaml_node],
@@ -266,8 +266,8 @@ fn others(yaml_node: Spanned, at: usize) -> Result<Vec<(Spanned, Spanned)>, Pars
     let entries = tables.into_iter().map(|table| match table.value {
         Value::Map(entries) => Ok(entries),
         Value::Seq(_) | Value::Text(_) => {
-            let why = "`<<` adds the entries of a table: write `<<: *name` of one with `&name`";
-            Err(mistake(at, why))
+            let message = "`<<` adds the entries of a table: write `<<: *name` of one with `&name`";
+            Err(parse_error(at, message))
         }
     });
     Ok(entries.collect::<Result<Vec<_>, _>>()?.concat())
@@ -311,30 +311,34 @@ impl Spanned {
         let Value::Text(scalar) = &self.value else {
             return Vec::new();
         };
-        let begin = match scalar.notation {
+        let begin = match scalar.quote_style {
             QuoteStyle::Plain => 0,
             QuoteStyle::Single | QuoteStyle::Double => 1,
         };
-        let mut walk = Walk {
+        let mut cursor = ScalarCursor {
             source: &file[self.source.clone()],
-            at: begin.min(self.source.len()),
-            notation: scalar.notation,
+            offset: begin.min(self.source.len()),
+            quote_style: scalar.quote_style,
         };
         let mut places: Vec<(usize, usize)> = Vec::new();
         let mut text = scalar.text.char_indices().peekable();
-        walk.skip_space();
-        while let Some((index, sign)) = text.next() {
-            let place = self.source.start + walk.at;
-            let goes_on = |(before, stood): &(usize, usize)| stood + index == place + before;
-            if !places.last().is_some_and(goes_on) {
+        cursor.skip_space();
+        while let Some((index, character)) = text.next() {
+            let place = self.source.start + cursor.offset;
+            let is_contiguous =
+                |(before, file_offset): &(usize, usize)| file_offset + index == place + before;
+            if !places.last().is_some_and(is_contiguous) {
                 places.push((index, place));
             }
-            if sign.is_whitespace() && !walk.is_escape() {
+            if character.is_whitespace() && !cursor.is_escape() {
                 // However it is broken into lines, white space there is white space here.
-                while text.next_if(|(_, sign)| sign.is_whitespace()).is_some() {}
-                walk.skip_space();
+                while text
+                    .next_if(|(_, character)| character.is_whitespace())
+                    .is_some()
+                {}
+                cursor.skip_space();
             } else {
-                walk.skip_sign();
+                cursor.skip_char();
             }
         }
         places
@@ -342,34 +346,34 @@ impl Spanned {
 }
 
 /// The source of a scalar, and how far it was walked.
-struct Walk<'s> {
+struct ScalarCursor<'s> {
     source: &'s str,
-    at: usize,
-    notation: QuoteStyle,
+    offset: usize,
+    quote_style: QuoteStyle,
 }
 
-impl Walk<'_> {
+impl ScalarCursor<'_> {
     fn rest(&self) -> &str {
-        &self.source[self.at..]
+        &self.source[self.offset..]
     }
 
     fn is_escape(&self) -> bool {
-        self.notation == QuoteStyle::Double && self.rest().starts_with('\\')
+        self.quote_style == QuoteStyle::Double && self.rest().starts_with('\\')
     }
 
     fn skip_space(&mut self) {
         let rest = self.rest();
-        self.at += rest.len() - rest.trim_start().len();
+        self.offset += rest.len() - rest.trim_start().len();
         // A backslash at the end of a line: the text continues at the beginning of the next one.
         while self.is_escape() && self.rest()[1..].starts_with(['\n', '\r']) {
             let rest = &self.rest()[1..];
-            self.at += 1 + rest.len() - rest.trim_start().len();
+            self.offset += 1 + rest.len() - rest.trim_start().len();
         }
     }
 
-    fn skip_sign(&mut self) {
+    fn skip_char(&mut self) {
         let rest = self.rest();
-        let length = match (self.notation, rest.as_bytes()) {
+        let length = match (self.quote_style, rest.as_bytes()) {
             (QuoteStyle::Single, [b'\'', b'\'', ..]) => 2,
             (QuoteStyle::Double, [b'\\', kind, ..]) => match kind {
                 b'x' => 4,
@@ -379,9 +383,9 @@ impl Walk<'_> {
             },
             _ => rest.chars().next().map_or(0, char::len_utf8),
         };
-        self.at = self
+        self.offset = self
             .source
-            .floor_char_boundary((self.at + length).min(self.source.len()));
+            .floor_char_boundary((self.offset + length).min(self.source.len()));
         if self.is_escape() && self.rest()[1..].starts_with(['\n', '\r']) {
             self.skip_space();
         }

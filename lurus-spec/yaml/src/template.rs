@@ -13,7 +13,7 @@ use super::print::{self, Format};
 #[derive(Debug)]
 pub struct Template<T> {
     text: String,
-    open: Vec<Placeholder<T>>,
+    placeholders: Vec<Placeholder<T>>,
     format: Format,
 }
 
@@ -47,7 +47,7 @@ impl<T> Template<T> {
 
     fn new(format: Format, tree: &Node, column: usize, open: &dyn Fn(&str) -> Option<T>) -> Self {
         let (mut text, found) = (String::new(), RefCell::new(Vec::new()));
-        print::tree(&mut text, format, tree, column, &|node, span, column| {
+        print::append_tree(&mut text, format, tree, column, &|node, span, column| {
             let (text, node): (_, fn(String) -> Node) = match node {
                 Node::Str(text) => (text, Node::Str),
                 Node::Block(text) => (text, Node::Block),
@@ -63,16 +63,20 @@ impl<T> Template<T> {
             }
         });
         let open = found.into_inner();
-        Self { text, open, format }
+        Self {
+            text,
+            placeholders: open,
+            format,
+        }
     }
 
     /// Adds the text to `out`; `fill` gives the texts of the open strings.
     pub fn fill(&self, out: &mut String, fill: impl Fn(&T) -> String) {
         out.reserve(self.text.len());
         let mut done = 0;
-        for open in &self.open {
+        for open in &self.placeholders {
             out.push_str(&self.text[done..open.span.start]);
-            print::string(
+            print::append_string(
                 out,
                 self.format,
                 &(open.node)(fill(&open.value)),

@@ -242,8 +242,8 @@ fn builders() {
         .with("a", 1)
         .with_some("b", None::<&str>)
         .with_some("c", Some("x"))
-        .with_filled("d", Vec::<String>::new())
-        .with_filled("e", ["y"]);
+        .with_non_empty("d", Vec::<String>::new())
+        .with_non_empty("e", ["y"]);
     assert_eq!(node.to_yaml(), "a: 1\nc: x\ne:\n  - \"y\"\n");
     assert_eq!(node.get("c"), Some(&Node::str("x")));
     assert_eq!(node.get("b"), None);
@@ -271,7 +271,7 @@ fn a_repeated_key_is_a_bug() {
 }
 
 /// Strings made of what YAML gives a meaning, so that a random one is a hostile one.
-fn hostile() -> impl Strategy<Value = String> {
+fn tricky_strings() -> impl Strategy<Value = String> {
     let piece = prop_oneof![
         4 => prop::sample::select(vec![
             "\n", " ", "\t", "\r", "\r\n", ":", ": ", "#", " #", "-", "- ", "---", "...", "?", "? ", "|", ">", "&a", "*a", "!", "!!int ", "%", "@", "`", "'", "\"", "\\",
@@ -289,16 +289,17 @@ fn any_node() -> impl Strategy<Value = Node> {
         1 => Just(Node::Null),
         1 => any::<bool>().prop_map(Node::Bool),
         1 => any::<i64>().prop_map(Node::Int),
-        4 => hostile().prop_map(Node::Str),
-        4 => hostile().prop_map(Node::Block),
+        4 => tricky_strings().prop_map(Node::Str),
+        4 => tricky_strings().prop_map(Node::Block),
     ];
     leaf.prop_recursive(4, 24, 4, |inner| {
         prop_oneof![
             prop::collection::vec(inner.clone(), 0..4).prop_map(Node::Seq),
-            prop::collection::btree_map(hostile(), (hostile(), inner), 0..4).prop_map(|entries| {
-                let entries = entries.into_iter();
-                map(entries.map(|(key, (comment, value))| (commented(key, comment), value)))
-            }),
+            prop::collection::btree_map(tricky_strings(), (tricky_strings(), inner), 0..4)
+                .prop_map(|entries| {
+                    let entries = entries.into_iter();
+                    map(entries.map(|(key, (comment, value))| (commented(key, comment), value)))
+                }),
         ]
     })
 }

@@ -6,18 +6,18 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail, ensure};
-use lurus_e2e::results::show;
+use lurus_e2e::results::format_duration;
 use lurus_e2e::wait::{self, INTERVAL};
 use serde_json::json;
 
 use super::data_age::Span;
-use super::{PROGRAM, READY, RecoveryTest};
+use super::{BACKUP_PROGRAM, READY_TIMEOUT, RecoveryTest};
 
 /// The images that only this test uses, written as the other pins are.
 const IMAGES: &str = include_str!("images.toml");
 
 /// The file that describes the store, in the folder in which commands run.
-const FILE: &str = "bucket.json";
+const COMPOSE_FILE: &str = "bucket.json";
 
 /// The image of the S3 server.
 fn image() -> &'static str {
@@ -31,11 +31,11 @@ impl RecoveryTest {
         let step = "backups in a bucket";
         let bucket = self.claims.bucket.clone();
         let image = image();
-        let had =
+        let ensure_image =
             format!("docker image inspect --format found {image} || docker pull --quiet {image}");
-        if self.shell.types(&had).await.is_err() {
+        if self.shell.run_command(&ensure_image).await.is_err() {
             let why = format!("image {image} is not available");
-            self.score.leave_out(step, &why);
+            self.score.record_skip(step, &why);
             return Ok(());
         }
         eprintln!("{step}");
@@ -43,18 +43,18 @@ impl RecoveryTest {
         for database in &self.databases {
             // Until there is a bucket, no segment can be sent: the next one should end later.
             let primary = self.primary(database).await?;
-            self.archived(database, &primary).await?;
+            self.wait_archived(database, &primary).await?;
         }
-        self.shell.types(&bucket.r#move).await?;
+        self.shell.run_command(&bucket.r#move).await?;
 
         // At first, the store knows no key at all.
-        let named = self.refuses("InvalidAccessKeyId").await;
+        let named = self.wait_for_refusal("InvalidAccessKeyId").await;
         let title = "the repository says that the key of its bucket is wrong";
         self.score.check("", title, named);
         let keys = format!("{}/moto-api/reset-auth", bucket.store);
         let every = ["--header", "Content-Type: text/plain", "--data", "inf"];
         self.request_store(&every, &keys).await?;
-        let named = self.refuses("NoSuchBucket").await;
+        let named = self.wait_for_refusal("NoSuchBucket").await;
         let title = "the repository says that its bucket is missing";
         self.score.check("", title, named);
         let place = format!("{}/{}", bucket.store, bucket.name);
@@ -62,41 +62,43 @@ impl RecoveryTest {
 
         let start = Instant::now();
         let step = "first backups in a bucket";
-        self.first_copies = self.each(step, |store| store.copy.as_str()).await;
+        self.first_backup_times = self
+            .run_store_tasks(step, |store| store.backup_command.as_str())
+            .await;
         self.check_pause(step, start);
         self.survivor = None;
         Ok(())
     }
 
-    /// Compares how long a write took during the first copies, which are full, with how long it took in a `quiet` time.
-    pub(super) fn check_load(&mut self, quiet: Span) {
-        for (store, busy) in self.claims.stores.iter().zip(&self.first_copies) {
+    /// Compares how long a write took during the first copies, which are full, with how long it took in a `quiet_window` time.
+    pub(super) fn check_load(&mut self, quiet_window: Span) {
+        for (store, busy) in self.claims.stores.iter().zip(&self.first_backup_times) {
             let component = &store.component;
             let times = (
-                self.write_time(component, *busy),
-                self.write_time(component, quiet),
+                self.mean_write_time(component, *busy),
+                self.mean_write_time(component, quiet_window),
             );
             if let (Some(meanwhile), Some(usual)) = times {
                 let event = format!(
                     "a write to {component}, which usually takes {}",
-                    show(usual)
+                    format_duration(usual)
                 );
                 let bound = self.bounds.others;
                 self.score
-                    .measure("a full backup is made", &event, meanwhile, bound);
+                    .record_duration("a full backup is made", &event, meanwhile, bound);
             }
         }
     }
 
     /// How long a write to a component took, on average.
-    fn write_time(&self, component: &str, during: Span) -> Option<Duration> {
+    fn mean_write_time(&self, component: &str, window: Span) -> Option<Duration> {
         let lanes = self.lanes.iter().enumerate();
         let service_lanes = lanes.filter(|(_, lane)| {
             let service = &self.services[lane.service];
             service.component() == component
         });
         let times = service_lanes.filter_map(|(client, lane)| {
-            let pace = self.marks.write_interval(client, during)?;
+            let pace = self.write_progress.write_interval(client, window)?;
             Some(pace.saturating_sub(lane.interval))
         });
         let times: Vec<Duration> = times.collect();
@@ -123,12 +125,12 @@ impl RecoveryTest {
         });
         let mut file = json!({"services": {}});
         file["services"][service] = store;
-        std::fs::write(self.shell.0.join(FILE), file.to_string())?;
+        std::fs::write(self.shell.0.join(COMPOSE_FILE), file.to_string())?;
         let compose = self.compose.display();
         let up = format!(
-            "docker compose --file {compose} --file {FILE} up --detach --no-deps {service}"
+            "docker compose --file {compose} --file {COMPOSE_FILE} up --detach --no-deps {service}"
         );
-        self.shell.types(&up).await.map(drop)
+        self.shell.run_command(&up).await.map(drop)
     }
 
     /// Sends a request to the store, with these options of `curl`.
@@ -143,10 +145,13 @@ impl RecoveryTest {
     }
 
     /// Waits until the repository gives this reason why no backups can be kept.
-    async fn refuses(&self, reason: &str) -> Result<()> {
+    async fn wait_for_refusal(&self, reason: &str) -> Result<()> {
         let what = "the repository refuses backups";
-        wait::until(what, READY, INTERVAL, async || {
-            let Err(why) = self.query_repository(&["python3", PROGRAM, "check"]).await else {
+        wait::until(what, READY_TIMEOUT, INTERVAL, async || {
+            let Err(why) = self
+                .query_repository(&["python3", BACKUP_PROGRAM, "check"])
+                .await
+            else {
                 bail!("it says that they can be kept");
             };
             ensure!(format!("{why:#}").contains(reason), "it says {why:#}");

@@ -12,13 +12,13 @@ use super::RecoveryTest;
 const SERVICE: &str = "e2e-publisher";
 
 /// The file that describes it, in the folder in which commands run.
-const FILE: &str = "publisher.json";
+const COMPOSE_FILE: &str = "publisher.json";
 
 /// Starts it.
 const SCRIPT: &str = include_str!("publisher.sh");
 
 /// What it says to a second reader.
-const REFUSED: &str = "is active for PID";
+const SECOND_READER_ERROR: &str = "is active for PID";
 
 impl RecoveryTest {
     /// Lets the first database receive the changes of a server outside.
@@ -48,15 +48,15 @@ impl RecoveryTest {
                 "retries": 60,
             },
         });
-        std::fs::write(self.shell.0.join(FILE), file.to_string())?;
-        let compose = self.publisher();
+        std::fs::write(self.shell.0.join(COMPOSE_FILE), file.to_string())?;
+        let compose = self.publisher_command();
         let up = format!("{compose} up --detach --wait --no-deps {SERVICE}");
-        self.shell.types(&up).await?;
+        self.shell.run_command(&up).await?;
         let table = "CREATE TABLE lurus_e2e_changes (id int PRIMARY KEY)";
         let publish = format!("{table}; CREATE PUBLICATION lurus_e2e FOR TABLE lurus_e2e_changes");
         let ask = format!("{compose} exec -T {SERVICE} psql --host=127.0.0.1 --username=postgres");
         self.shell
-            .types(&format!("{ask} --command '{publish}'"))
+            .run_command(&format!("{ask} --command '{publish}'"))
             .await?;
         database.sql(&self.project, &primary, table).await?;
         let subscribe = format!(
@@ -69,18 +69,18 @@ impl RecoveryTest {
     }
 
     /// How often somebody else than the database wanted its changes.
-    pub(super) async fn rivals(&self) -> Result<usize> {
+    pub(super) async fn contention_count(&self) -> Result<usize> {
         if self.databases.is_empty() {
             return Ok(0);
         }
-        let logs = format!("{} logs {SERVICE}", self.publisher());
-        let logs = self.shell.types(&logs).await?;
-        Ok(logs.matches(REFUSED).count())
+        let logs = format!("{} logs {SERVICE}", self.publisher_command());
+        let logs = self.shell.run_command(&logs).await?;
+        Ok(logs.matches(SECOND_READER_ERROR).count())
     }
 
     /// Checks that nobody else wanted them since `before`.
     pub(super) async fn check_no_contention(&mut self, before: usize) {
-        let outcome = self.rivals().await.and_then(|now| {
+        let outcome = self.contention_count().await.and_then(|now| {
             ensure!(
                 now == before,
                 "a restored server asked for them {} times",
@@ -93,8 +93,8 @@ impl RecoveryTest {
     }
 
     /// The beginning of commands about the server outside.
-    fn publisher(&self) -> String {
+    fn publisher_command(&self) -> String {
         let compose = self.compose.display();
-        format!("docker compose --file {compose} --file {FILE}")
+        format!("docker compose --file {compose} --file {COMPOSE_FILE}")
     }
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use lurus_e2e::results::show;
+use lurus_e2e::results::format_duration;
 use lurus_e2e::runbook::RunbookStep;
 
 /// The claims of a cluster, with the commands that prove them.
@@ -15,10 +15,10 @@ pub(super) struct Claims {
     /// The service that keeps the backups.
     pub(super) repository: String,
     /// Where it tells its metrics, seen from inside.
-    pub(super) metrics: String,
+    pub(super) metrics_address: String,
     pub(super) stores: Vec<Store>,
     /// Brings back everything from the repository alone.
-    pub(super) site: Vec<RunbookStep>,
+    pub(super) site_restore: Vec<RunbookStep>,
     /// A host that can be lost, if the runbook has examples for one without the backups.
     pub(super) host: Option<Host>,
     pub(super) bucket: Bucket,
@@ -50,20 +50,20 @@ pub(super) struct Bucket {
 pub(super) struct Store {
     pub(super) component: String,
     /// How much may be missing, if the cluster claims something.
-    pub(super) losing: Option<Duration>,
+    pub(super) max_data_loss: Option<Duration>,
     /// How long it may take until the data is back.
-    pub(super) within: Option<Duration>,
+    pub(super) max_restore_time: Option<Duration>,
     /// Copies it, as its schedule does.
-    pub(super) copy: String,
+    pub(super) backup_command: String,
     /// Tries its newest copy, as its schedule does.
     pub(super) r#try: String,
     /// Whether a single table or database of it can be restored.
-    pub(super) restores_parts: bool,
+    pub(super) has_partial_restore: bool,
 }
 
 impl Claims {
     /// Whether the data of this component is copied.
-    pub(super) fn has(&self, component: &str) -> bool {
+    pub(super) fn has_store(&self, component: &str) -> bool {
         self.store(component).is_ok()
     }
 
@@ -77,17 +77,17 @@ impl Claims {
 
 impl Store {
     /// Checks that a loss and a return are within the claim, if there is one.
-    pub(super) fn allows(&self, lost: Duration, took: Duration) -> Result<()> {
-        for (what, seen, claimed) in [
-            ("is lost", lost, self.losing),
-            ("passed until it was restored", took, self.within),
+    pub(super) fn check_within_claim(&self, lost: Duration, took: Duration) -> Result<()> {
+        for (what, measured, claimed) in [
+            ("is lost", lost, self.max_data_loss),
+            ("passed until it was restored", took, self.max_restore_time),
         ] {
             let claimed = claimed.unwrap_or(Duration::MAX);
             ensure!(
-                seen <= claimed,
+                measured <= claimed,
                 "{} {what}, and {} are claimed",
-                show(seen),
-                show(claimed)
+                format_duration(measured),
+                format_duration(claimed)
             );
         }
         Ok(())
@@ -102,15 +102,20 @@ mod tests {
     fn a_store_is_held_to_what_is_claimed() {
         let store = Store {
             component: "pg".to_owned(),
-            losing: Some(Duration::from_secs(60)),
-            within: None,
-            copy: String::new(),
+            max_data_loss: Some(Duration::from_secs(60)),
+            max_restore_time: None,
+            backup_command: String::new(),
             r#try: String::new(),
-            restores_parts: true,
+            has_partial_restore: true,
         };
         let long = Duration::from_secs(61);
-        store.allows(Duration::from_secs(60), long).unwrap();
-        let why = store.allows(long, long).unwrap_err().to_string();
+        store
+            .check_within_claim(Duration::from_secs(60), long)
+            .unwrap();
+        let why = store
+            .check_within_claim(long, long)
+            .unwrap_err()
+            .to_string();
         assert_eq!(why, "61 s is lost, and 60 s are claimed");
     }
 }

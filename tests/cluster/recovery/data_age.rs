@@ -16,27 +16,27 @@ pub(super) struct WriteProgress(RefCell<Vec<(Instant, Vec<u64>)>>);
 pub(super) type Span = (Instant, Instant);
 
 /// The time between two marks, and so how exactly a loss is known.
-const OFTEN: Duration = Duration::from_secs(1);
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
 impl WriteProgress {
     /// Does some work, and notes meanwhile how far the clients are.
-    pub(super) async fn during<T>(&self, lanes: &[Lane], work: impl Future<Output = T>) -> T {
+    pub(super) async fn track_during<T>(&self, lanes: &[Lane], work: impl Future<Output = T>) -> T {
         let mut work = std::pin::pin!(work);
         loop {
             let tried = lanes.iter().map(|lane| lane.ledger().attempts());
-            self.note(Instant::now(), tried.collect());
-            if let Ok(done) = tokio::time::timeout(OFTEN, work.as_mut()).await {
+            self.record(Instant::now(), tried.collect());
+            if let Ok(done) = tokio::time::timeout(SAMPLE_INTERVAL, work.as_mut()).await {
                 return done;
             }
         }
     }
 
-    fn note(&self, at: Instant, tried: Vec<u64>) {
+    fn record(&self, at: Instant, tried: Vec<u64>) {
         self.0.borrow_mut().push((at, tried));
     }
 
     /// The time from write `first` of a client until `end`, which is rounded up: it begins at the last mark without the write.
-    pub(super) fn since(&self, client: usize, first: u64, end: Instant) -> Duration {
+    pub(super) fn time_since_write(&self, client: usize, first: u64, end: Instant) -> Duration {
         let marks = self.0.borrow();
         let mut earlier = marks.iter().rev();
         let earlier = earlier.find(|(_, tried)| tried.get(client).is_none_or(|last| *last < first));
@@ -63,9 +63,9 @@ mod tests {
         let (marks, zero) = (WriteProgress::default(), Instant::now());
         let at = |seconds| zero + Duration::from_secs(seconds);
         for (seconds, tried) in [(0, 0), (1, 40), (2, 80), (3, 80)] {
-            marks.note(at(seconds), vec![tried, 0]);
+            marks.record(at(seconds), vec![tried, 0]);
         }
-        let since = |first| marks.since(0, first, at(5)).as_secs();
+        let since = |first| marks.time_since_write(0, first, at(5)).as_secs();
         assert_eq!([since(1), since(40), since(41), since(81)], [5, 5, 4, 2]);
         let pace = |from, to| marks.write_interval(0, (at(from), at(to)));
         assert_eq!(pace(0, 2), Some(Duration::from_millis(25)));

@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 use lurus_e2e::lane;
-use lurus_e2e::shell::LINE;
+use lurus_e2e::shell::COMMAND_TIMEOUT;
 
 use super::RecoveryTest;
 use super::archive::{Database, TABLE};
 
 /// Longer than a second, because a recovery target is given in whole seconds.
-pub(super) const LATER: Duration = Duration::from_millis(1100);
+pub(super) const RECOVERY_TARGET_GAP: Duration = Duration::from_millis(1100);
 
 impl RecoveryTest {
     /// Drops a table, and restores it to the WAL position of the drop.
@@ -21,7 +21,7 @@ impl RecoveryTest {
         eprintln!("{step}");
         let (component, name) = (&database.0.component, &database.0.database);
         let primary = self.primary(database).await?;
-        let before = database.fill(&self.project, &primary).await?;
+        let before = database.fill_table(&self.project, &primary).await?;
         database.drop_table(&self.project, &primary).await?;
         let rows = before.split_whitespace().next().context("it has no rows")?;
         let position = database.last_drop(&self.project, &primary).await?;
@@ -30,7 +30,8 @@ impl RecoveryTest {
         self.restore(step, component, &options, &report).await?;
         let after = database.content(&self.project, &primary).await?;
         let title = format!("{component}: all {rows} rows of a dropped table are restored");
-        self.score.check(component, &title, same(&before, &after));
+        self.score
+            .check(component, &title, ensure_unchanged(&before, &after));
         Ok(())
     }
 
@@ -39,11 +40,13 @@ impl RecoveryTest {
         let step = "a database is damaged";
         eprintln!("{step}");
         let primary = self.primary(database).await?;
-        let damaged = database.create_second(&self.project, &primary).await?;
+        let damaged = database
+            .create_second_database(&self.project, &primary)
+            .await?;
         let before = damaged.state(&self.project, &primary).await?;
-        self.go_on(LATER).await;
+        self.let_clients_write(RECOVERY_TARGET_GAP).await;
         let time = database.now(&self.project, &primary).await?;
-        self.go_on(LATER).await;
+        self.let_clients_write(RECOVERY_TARGET_GAP).await;
         damaged.damage(&self.project, &primary).await?;
         let (component, name) = (&damaged.0.component, &damaged.0.database);
         let options = ["--database", name, "--to", &time, "--swap"];
@@ -51,8 +54,10 @@ impl RecoveryTest {
         self.restore(step, component, &options, &report).await?;
         let after = damaged.state(&self.project, &primary).await?;
         let title = format!("{component}: a database is restored as it was at {time}");
-        self.score.check(component, &title, same(&before, &after));
-        self.audit("after another database went back").await?;
+        self.score
+            .check(component, &title, ensure_unchanged(&before, &after));
+        self.audit_writes("after another database went back")
+            .await?;
         lane::start(&mut self.lanes, "the next fault", self.bounds.others).await
     }
 
@@ -66,20 +71,21 @@ impl RecoveryTest {
     ) -> Result<()> {
         let start = Instant::now();
         let work = self.restore.run(component, options);
-        let printed = self.marks.during(&self.lanes, work).await?;
+        let printed = self.write_progress.track_during(&self.lanes, work).await?;
         ensure!(printed.contains(report), "no `{report}` in:\n{printed}");
         let (store, took) = (self.claims.store(component)?, start.elapsed());
-        let bound = store.within.unwrap_or(LINE);
-        self.score.measure(step, "it is restored", took, bound);
+        let bound = store.max_restore_time.unwrap_or(COMMAND_TIMEOUT);
+        self.score
+            .record_duration(step, "it is restored", took, bound);
         let title = format!("{component}: the restore meets the RTO ({step})");
-        let outcome = store.allows(Duration::ZERO, took);
+        let outcome = store.check_within_claim(Duration::ZERO, took);
         self.score.check(component, &title, outcome);
         self.check_pause(step, start);
         Ok(())
     }
 }
 
-fn same(before: &str, after: &str) -> Result<()> {
+fn ensure_unchanged(before: &str, after: &str) -> Result<()> {
     ensure!(after == before, "it was `{before}`, and is `{after}`");
     Ok(())
 }

@@ -17,7 +17,10 @@ impl RecoveryTest {
         eprintln!("filling the stores");
         for service in &self.services {
             if let Service::JetStream(stream) = service {
-                let subjects = stream.fill().await.context("a stream cannot be filled")?;
+                let subjects = stream
+                    .fill_stream()
+                    .await
+                    .context("a stream cannot be filled")?;
                 eprintln!("  {subjects} subjects in {}", service.component());
             }
         }

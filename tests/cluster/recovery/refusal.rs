@@ -6,37 +6,45 @@ use super::RecoveryTest;
 use super::archive::Database;
 
 /// A moment before the first copy.
-const EARLY: &str = "2000-01-01 00:00:00+00";
+const BEFORE_FIRST_BACKUP: &str = "2000-01-01 00:00:00+00";
 
 impl RecoveryTest {
     /// Types each restore while clients write.
     pub(super) async fn restore_by_mistake(&mut self) {
         eprintln!("restores into stores that run");
-        let mut asked = Vec::new();
-        for line in self.claims.site.iter().flat_map(|step| &step.lines) {
-            let (member, types) = (&line.member, &line.types);
-            if self.project.left_out().contains(member) {
+        let mut attempts = Vec::new();
+        for line in self.claims.site_restore.iter().flat_map(|step| &step.lines) {
+            let (member, command_line) = (&line.member, &line.command);
+            if self.project.skipped_services().contains(member) {
                 continue;
             }
             let runs = format!("{member}: a restore refuses a store that runs");
-            if types.ends_with("/restore.sh") {
-                asked.push((runs, types.clone(), "stop all members first"));
-            } else if types.contains(" restore ") {
+            if command_line.ends_with("/restore.sh") {
+                attempts.push((runs, command_line.clone(), "stop all members first"));
+            } else if command_line.contains(" restore ") {
                 let early = format!("{member}: too early a time gets a list of backups");
-                asked.push((runs, types.clone(), "refused: "));
-                asked.push((early, format!("{types} '{EARLY}'"), "There are these:"));
+                attempts.push((runs, command_line.clone(), "refused: "));
+                attempts.push((
+                    early,
+                    format!("{command_line} '{BEFORE_FIRST_BACKUP}'"),
+                    "There are these:",
+                ));
             }
         }
-        for (title, types, reason) in asked {
-            let typed = self.shell.types(&types);
-            let outcome = self.marks.during(&self.lanes, typed).await;
-            self.score.check("", &title, refused(outcome, reason));
+        for (title, command_line, reason) in attempts {
+            let execution = self.shell.run_command(&command_line);
+            let outcome = self
+                .write_progress
+                .track_during(&self.lanes, execution)
+                .await;
+            self.score
+                .check("", &title, ensure_refused(outcome, reason));
         }
     }
 
     pub(super) async fn restore_too_early(&mut self, database: &Database) -> Result<()> {
         let title = "too early a recovery target gets a list of valid ones";
-        self.expect_refusal(database, EARLY, " from 20", title)
+        self.expect_refusal(database, BEFORE_FIRST_BACKUP, " from 20", title)
             .await
     }
 
@@ -54,20 +62,23 @@ impl RecoveryTest {
         title: &str,
     ) -> Result<()> {
         let component = &database.0.component;
-        let options: &[&str] = match self.claims.store(component)?.restores_parts {
+        let options: &[&str] = match self.claims.store(component)?.has_partial_restore {
             true => &["--to", time, "--database", &database.0.database],
             // Only the checks, so that a wrong answer does not end the run.
             false => &["--to", time, "--plan"],
         };
         let work = self.restore.run(component, options);
-        let outcome = refused(self.marks.during(&self.lanes, work).await, reason);
+        let outcome = ensure_refused(
+            self.write_progress.track_during(&self.lanes, work).await,
+            reason,
+        );
         let title = format!("{component}: {title}");
         self.score.check(component, &title, outcome);
         Ok(())
     }
 }
 
-fn refused(outcome: Result<String>, reason: &str) -> Result<()> {
+fn ensure_refused(outcome: Result<String>, reason: &str) -> Result<()> {
     match outcome {
         Ok(_) => Err(anyhow!("it was done")),
         Err(why) if format!("{why:#}").contains(reason) => Ok(()),

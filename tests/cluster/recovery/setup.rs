@@ -13,7 +13,7 @@ use anyhow::{Context as _, Error, Result, bail};
 use camino::Utf8Path;
 use fs_err as fs;
 use lurus_commands::tool::{Files, Refusal};
-use lurus_e2e::compose::NEVER;
+use lurus_e2e::compose::DISABLED_INTERVAL;
 use lurus_e2e::images;
 use lurus_e2e::runbook::{RunbookStep, procedure};
 use lurus_spec::Compiled;
@@ -40,7 +40,7 @@ use super::claims::{self, Claims, Host, Store};
 const PREFIX: &str = "lurus-e2e";
 
 /// The protocols of the data for clients that lead to stores.
-const STORES: [&str; 6] = [
+const STORE_PROTOCOLS: [&str; 6] = [
     "clickhouse",
     "jetstream",
     "postgres",
@@ -53,19 +53,19 @@ const STORES: [&str; 6] = [
 const SERVICE: &str = "e2e-bucket";
 
 /// The address of this service.
-const STORE: &str = "http://e2e-bucket:5000";
+const BUCKET_ADDRESS: &str = "http://e2e-bucket:5000";
 
 /// The name of the bucket.
 const BUCKET: &str = "lurus-e2e";
 
 /// The folder of the files of the description with the bucket.
-const MOVED: &str = "moved";
+const BUCKET_FILES_FOLDER: &str = "moved";
 
 /// Writes the files of the cluster to a folder, and returns it with its claims.
 pub(super) fn prepare(files: &Files, name: &str, root: &Utf8Path) -> Result<(Compiled, Claims)> {
     let described = || -> Result<Cluster> {
         let mut clusters = files.clusters(Some(name))?;
-        Ok(for_test(clusters.swap_remove(0)))
+        Ok(test_cluster(clusters.swap_remove(0)))
     };
     let cluster = described()?;
     let mut components = cluster.components.iter();
@@ -79,37 +79,39 @@ pub(super) fn prepare(files: &Files, name: &str, root: &Utf8Path) -> Result<(Com
 
     let compiled = files.compile(&cluster)?;
     let plan = &compiled.plans[Local.name()];
-    let moved = files.compile(&in_bucket(described()?))?;
-    let own = files.at(root.join("generated"));
+    let moved = files.compile(&with_bucket(described()?))?;
+    let own = files.with_output_dir(root.join("generated"));
     let local = own.write(&compiled)?.join(Local.name());
     let clients = fs::read_to_string(local.join("clients.json"))?;
     let clients: Value = serde_json::from_str(&clients)?;
-    let part = part(plan, &clients, &backups);
-    leave_out(&local, &part)?;
-    let later = files.at(root.join(MOVED)).write(&moved)?;
-    leave_out(&later.join(Local.name()), &part)?;
+    let part = components_to_start(plan, &clients, &backups);
+    exclude_other_components(&local, &part)?;
+    let later = files
+        .with_output_dir(root.join(BUCKET_FILES_FOLDER))
+        .write(&moved)?;
+    exclude_other_components(&later.join(Local.name()), &part)?;
     images::build(&local)?;
     // Compose looks for the secrets here, so the commands of the book work unchanged. Those of the bucket are used later.
-    own.fill_in(&moved)?;
+    own.create_secrets(&moved)?;
 
     let stores = stores.iter().map(|store| {
         let claim = Recovery::about(&cluster.recovers, store, &backups);
         let claim = claim.map(|claim| &claim.value);
-        let losing = claim.and_then(|claim| claim.losing.as_ref());
-        let within = claim.and_then(|claim| claim.within.as_ref());
+        let max_data_loss = claim.and_then(|claim| claim.rpo.as_ref());
+        let max_restore_time = claim.and_then(|claim| claim.within.as_ref());
         // Several groups of servers have a part of each table, and other stores come back as a whole.
-        let restores_parts = component(&cluster, store)
+        let has_partial_restore = component(&cluster, store)
             .is_some_and(|store| store.is::<Patroni>() || store.is::<Streaming>());
         Ok(Store {
             component: store.to_string(),
-            losing: losing.map(|set| Duration::from_secs(set.value.as_secs())),
-            within: within.map(|set| Duration::from_secs(set.value.as_secs())),
-            copy: repeat(plan, &format!("{backups}-{store}"))?,
-            r#try: repeat(plan, &format!("{backups}-{store}-try"))?,
-            restores_parts,
+            max_data_loss: max_data_loss.map(|set| Duration::from_secs(set.value.as_secs())),
+            max_restore_time: max_restore_time.map(|set| Duration::from_secs(set.value.as_secs())),
+            backup_command: run_task_command(plan, &format!("{backups}-{store}"))?,
+            r#try: run_task_command(plan, &format!("{backups}-{store}-try"))?,
+            has_partial_restore,
         })
     });
-    let repository = only(plan, backups.as_str())?;
+    let repository = only_backup_member(plan, backups.as_str())?;
     let start = Local.command(plan, repository, &MemberAction::Start);
     let start = start.with_context(|| missing("way to start its repository"))?;
     let port = repository.port("metrics").map(|port| port.to_string());
@@ -117,16 +119,16 @@ pub(super) fn prepare(files: &Files, name: &str, root: &Utf8Path) -> Result<(Com
     let claims = Claims {
         directory: root.into(),
         repository: repository.name.to_string(),
-        metrics: format!("http://127.0.0.1:{}/metrics", port.unwrap_or_default()),
+        metrics_address: format!("http://127.0.0.1:{}/metrics", port.unwrap_or_default()),
         stores: stores.collect::<Result<_>>()?,
-        site: steps(plan, &backups, "site-lost")?,
-        host: host(&cluster, plan, &part, repository)?,
+        site_restore: steps(plan, &backups, "site-lost")?,
+        host: losable_host(&cluster, plan, &part, repository)?,
         bucket: claims::Bucket {
             service: SERVICE,
-            store: STORE,
+            store: BUCKET_ADDRESS,
             name: BUCKET,
             r#move: format!(
-                "cp --recursive --remove-destination {MOVED}/{inside}/. generated/{inside} && {start}"
+                "cp --recursive --remove-destination {BUCKET_FILES_FOLDER}/{inside}/. generated/{inside} && {start}"
             ),
         },
     };
@@ -134,7 +136,7 @@ pub(super) fn prepare(files: &Files, name: &str, root: &Utf8Path) -> Result<(Com
 }
 
 /// The cluster with the prefix of the test, and with so little memory that the test can fill it.
-pub(super) fn for_test(mut cluster: Cluster) -> Cluster {
+pub(super) fn test_cluster(mut cluster: Cluster) -> Cluster {
     for component in &mut cluster.components {
         let component: &mut dyn Any = component.as_mut();
         if let Some(redis) = component.downcast_mut::<RedisCluster>() {
@@ -145,11 +147,11 @@ pub(super) fn for_test(mut cluster: Cluster) -> Cluster {
 }
 
 /// The cluster with its backups in the bucket of the test.
-fn in_bucket(mut cluster: Cluster) -> Cluster {
+fn with_bucket(mut cluster: Cluster) -> Cluster {
     for component in &mut cluster.components {
         let component: &mut dyn Any = component.as_mut();
         if let Some(backups) = component.downcast_mut::<Backups>() {
-            *backups = in_test_bucket(backups.clone(), Bucket::new(STORE, BUCKET));
+            *backups = in_test_bucket(backups.clone(), Bucket::new(BUCKET_ADDRESS, BUCKET));
         }
     }
     cluster
@@ -157,8 +159,8 @@ fn in_bucket(mut cluster: Cluster) -> Cluster {
 
 /// The components that are started: the stores that clients write to with what leads to them, the backups, and everything that
 /// these connect to.
-fn part<'p>(plan: &'p Plan, clients: &Value, backups: &Name) -> BTreeSet<&'p str> {
-    let entries = STORES
+fn components_to_start<'p>(plan: &'p Plan, clients: &Value, backups: &Name) -> BTreeSet<&'p str> {
+    let entries = STORE_PROTOCOLS
         .iter()
         .filter_map(|protocol| clients[protocol].as_array());
     let entries = entries.flatten();
@@ -197,7 +199,7 @@ fn part<'p>(plan: &'p Plan, clients: &Value, backups: &Name) -> BTreeSet<&'p str
 
 /// Keeps the services of all other components from being started, and turns off the engine's health checks. It edits the compose files
 /// themselves, because the commands of the book name them.
-fn leave_out(folder: &Utf8Path, part: &BTreeSet<&str>) -> Result<()> {
+fn exclude_other_components(folder: &Utf8Path, part: &BTreeSet<&str>) -> Result<()> {
     for entry in folder.read_dir_utf8()? {
         let path = entry?.into_path();
         if !is_compose_file(path.as_str()) {
@@ -212,8 +214,8 @@ fn leave_out(folder: &Utf8Path, part: &BTreeSet<&str>) -> Result<()> {
             if component.is_none_or(|component| !part.contains(component)) {
                 service["scale"] = json!(0);
             }
-            if own.is_checked() {
-                service["healthcheck"]["interval"] = json!(NEVER);
+            if own.has_healthcheck() {
+                service["healthcheck"]["interval"] = json!(DISABLED_INTERVAL);
             }
         }
         // JSON is valid YAML.
@@ -223,7 +225,7 @@ fn leave_out(folder: &Utf8Path, part: &BTreeSet<&str>) -> Result<()> {
 }
 
 /// The only member of a group of the component that keeps backups.
-fn only<'p>(plan: &'p Plan, group: &str) -> Result<&'p Member> {
+fn only_backup_member<'p>(plan: &'p Plan, group: &str) -> Result<&'p Member> {
     let mut workloads = plan.workloads.iter();
     let workload = workloads.find(|workload| workload.name.as_str() == group);
     let member = workload.and_then(|workload| workload.members.first());
@@ -231,8 +233,8 @@ fn only<'p>(plan: &'p Plan, group: &str) -> Result<&'p Member> {
 }
 
 /// The command that runs a task now.
-fn repeat(plan: &Plan, task: &str) -> Result<String> {
-    let command = Local.command(plan, only(plan, task)?, &MemberAction::Repeat);
+fn run_task_command(plan: &Plan, task: &str) -> Result<String> {
+    let command = Local.command(plan, only_backup_member(plan, task)?, &MemberAction::Rerun);
     command.with_context(|| missing(&format!("way to run {task}")))
 }
 
@@ -258,7 +260,7 @@ fn steps(plan: &Plan, backups: &Name, id: &str) -> Result<Vec<RunbookStep>> {
 }
 
 /// What to do about a member of a component that has lost its volume. `None` if all of them get their data back by themselves.
-fn volume_lost<'p>(
+fn volume_loss_steps<'p>(
     cluster: &Cluster,
     plan: &'p Plan,
     name: &Name,
@@ -278,7 +280,7 @@ fn volume_lost<'p>(
 
 /// A host without the repository, and how its members come back on a new machine: they are started in the order of the book, and then
 /// the failures of each component say what to do about a lost volume. `None` if the examples of the book are about no such host.
-fn host(
+fn losable_host(
     cluster: &Cluster,
     plan: &Plan,
     part: &BTreeSet<&str>,
@@ -288,11 +290,11 @@ fn host(
     let order: Vec<&Name> = order.filter(|own| part.contains(own.as_str())).collect();
     let mut failures: Vec<&Instruction> = Vec::new();
     for own in &order {
-        let procedure = volume_lost(cluster, plan, own)?.into_iter();
+        let procedure = volume_loss_steps(cluster, plan, own)?.into_iter();
         failures.extend(procedure.flat_map(|procedure| &procedure.steps));
     }
-    let mut acts = failures.iter().flat_map(|step| &step.actions);
-    let example = acts.find(|(_, act)| *act == MemberAction::Erase);
+    let mut actions = failures.iter().flat_map(|step| &step.actions);
+    let example = actions.find(|(_, action)| *action == MemberAction::EraseVolumes);
     let example = example.and_then(|(name, _)| plan.member(name));
     let host = example.map(|(_, member)| &member.host);
     let Some(host) = host.filter(|host| **host != repository.host) else {
@@ -301,9 +303,9 @@ fn host(
 
     let starts = order.iter().map(|own| {
         let description = Words::new(format!("Start {own}:"), format!("启动 {own}："));
-        let members = started(plan, own).filter(|member| member.host == *host);
+        let members = started_members(plan, own).filter(|member| member.host == *host);
         members.fold(Instruction::text_only(description), |step, member| {
-            step.and(&member.name, MemberAction::Start)
+            step.and_action(&member.name, MemberAction::Start)
         })
     });
     let starts = starts.map(|step| RunbookStep::new(&Local, plan, &step));
@@ -316,7 +318,7 @@ fn host(
 }
 
 /// The members of a component that are started with it: all but those with a schedule.
-fn started<'p>(plan: &'p Plan, component: &'p Name) -> impl Iterator<Item = &'p Member> {
+fn started_members<'p>(plan: &'p Plan, component: &'p Name) -> impl Iterator<Item = &'p Member> {
     let groups = plan.workloads.iter();
     let groups = groups.filter(move |group| group.component == *component);
     let groups = groups.filter(|group| !matches!(group.kind, Kind::Scheduled(_)));
@@ -333,13 +335,13 @@ mod tests {
         let mut compiled = lurus_spec::compile(&cluster).unwrap();
         let plan = compiled.plans.get_mut(Local.name()).unwrap();
         let etcd: Name = "etcd".parse().unwrap();
-        assert!(volume_lost(&cluster, plan, &etcd).unwrap().is_some());
+        assert!(volume_loss_steps(&cluster, plan, &etcd).unwrap().is_some());
         plan.operations.remove(&etcd);
-        assert!(volume_lost(&cluster, plan, &etcd).is_err());
+        assert!(volume_loss_steps(&cluster, plan, &etcd).is_err());
         // Members of Patroni copy the data of their primary.
         let pg: Name = "pg".parse().unwrap();
         assert!(component(&cluster, &pg).unwrap().is::<Patroni>());
-        assert!(volume_lost(&cluster, plan, &pg).unwrap().is_none());
+        assert!(volume_loss_steps(&cluster, plan, &pg).unwrap().is_none());
         assert!(steps(plan, &pg, "site-lost").is_err());
     }
 }

@@ -8,7 +8,7 @@ use std::time::Instant;
 use anyhow::{Context as _, Error, Result, ensure};
 use lurus_e2e::contract::{Clients, LocalAddress, RedisCluster};
 use lurus_e2e::service;
-use lurus_e2e::shell::LINE;
+use lurus_e2e::shell::COMMAND_TIMEOUT;
 use serde_json::json;
 
 use super::{RecoveryTest, WRITER};
@@ -17,13 +17,13 @@ use super::{RecoveryTest, WRITER};
 const SERVICE: &str = "e2e-shards";
 
 /// The file that describes it, in the folder in which commands run.
-const FILE: &str = "shards.json";
+const COMPOSE_FILE: &str = "shards.json";
 
 /// Starts it. Its arguments are the ports of its shards.
 const SCRIPT: &str = include_str!("shards.sh");
 
 /// The variable that says which cluster gets a copy.
-const SERVERS: &str = "REDIS_SERVERS";
+const SERVERS_VARIABLE: &str = "REDIS_SERVERS";
 
 impl RecoveryTest {
     /// Copies each Redis Cluster, and puts the copy into another one with a shard more. Nobody may write meanwhile.
@@ -42,7 +42,7 @@ impl RecoveryTest {
             );
             self.score.check(component, &title, outcome);
             self.score
-                .record_event(step, "backed up, restored and read", start, LINE);
+                .record_event(step, "backed up, restored and read", start, COMMAND_TIMEOUT);
         }
     }
 
@@ -50,22 +50,22 @@ impl RecoveryTest {
     async fn restore_to_second_cluster(&self, entry: &RedisCluster) -> Result<usize> {
         let component = &entry.component;
         let restore = format!(" restore {component}");
-        let lines = self.claims.site.iter().flat_map(|step| &step.lines);
-        let mut lines = lines.map(|line| &line.types);
-        let restore = lines.find(|types| types.ends_with(restore.as_str()));
+        let lines = self.claims.site_restore.iter().flat_map(|step| &step.lines);
+        let mut lines = lines.map(|line| &line.command);
+        let restore = lines.find(|command_line| command_line.ends_with(restore.as_str()));
         let restore = restore.context("the runbook does not restore its backup")?;
         self.shell
-            .types(&self.claims.store(component)?.copy)
+            .run_command(&self.claims.store(component)?.backup_command)
             .await?;
 
         let first = entry.members.first().context("it has no members")?;
         let port = first.address.socket().port();
         let compose = self.start_shards(entry, &first.service, port).await?;
-        let beside = format!(" run --env {SERVERS}={SERVICE}:{port} ");
-        let restore = restore.replacen(" run ", &beside, 1);
+        let run_with_env = format!(" run --env {SERVERS_VARIABLE}={SERVICE}:{port} ");
+        let restore = restore.replacen(" run ", &run_with_env, 1);
         let found = self.restore_into(entry, &compose, port, &restore).await;
         let remove = format!("{compose} rm --force --stop {SERVICE}");
-        self.shell.types(&remove).await?;
+        self.shell.run_command(&remove).await?;
         found
     }
 
@@ -77,9 +77,9 @@ impl RecoveryTest {
         port: u16,
         restore: &str,
     ) -> Result<usize> {
-        self.shell.types(restore).await?;
+        self.shell.run_command(restore).await?;
         let ask = format!("{compose} exec -T {SERVICE} hostname -i");
-        let address = self.shell.types(&ask).await?;
+        let address = self.shell.run_command(&ask).await?;
         let mut other = entry.clone();
         other.members.truncate(1);
         for member in &mut other.members {
@@ -112,13 +112,13 @@ impl RecoveryTest {
             "healthcheck": {"test": ["CMD-SHELL", is_whole], "interval": "1s", "retries": 60},
             "stop_grace_period": "0s",
         });
-        std::fs::write(self.shell.0.join(FILE), file.to_string())?;
+        std::fs::write(self.shell.0.join(COMPOSE_FILE), file.to_string())?;
         let compose = format!(
-            "docker compose --file {} --file {FILE}",
+            "docker compose --file {} --file {COMPOSE_FILE}",
             self.compose.display()
         );
         let up = format!("{compose} up --detach --wait --no-deps {SERVICE}");
-        self.shell.types(&up).await?;
+        self.shell.run_command(&up).await?;
         Ok(compose)
     }
 

@@ -7,17 +7,17 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
 use lurus_e2e::lane;
-use lurus_e2e::results::show;
+use lurus_e2e::results::format_duration;
 use lurus_spec::targets::compose::{ComposeService, ServiceKind};
 
 use super::RecoveryTest;
 
 /// How long clients write after the last segment that the test asked for, beyond the claim: long enough that PostgreSQL has sent
 /// another one by itself.
-const BEYOND: Duration = Duration::from_secs(15);
+const EXTRA_WRITE_TIME: Duration = Duration::from_secs(15);
 
 /// Claims that are longer than this are not waited for.
-const LONG: Duration = Duration::from_secs(120);
+const MAX_CLAIM_WAIT: Duration = Duration::from_secs(120);
 
 /// Services that are lost at once.
 pub(super) struct LostServices {
@@ -38,31 +38,34 @@ impl RecoveryTest {
         let sealed: Vec<u64> = sealed.collect();
         for database in &self.databases {
             let primary = self.primary(database).await?;
-            self.archived(database, &primary).await?;
+            self.wait_archived(database, &primary).await?;
             let store = self.claims.store(&database.0.component)?;
-            claimed = claimed.max(store.losing.unwrap_or_default().min(LONG));
+            claimed = claimed.max(store.max_data_loss.unwrap_or_default().min(MAX_CLAIM_WAIT));
         }
         let quiet = Instant::now();
-        self.go_on(claimed + BEYOND).await;
+        self.let_clients_write(claimed + EXTRA_WRITE_TIME).await;
         self.check_load((quiet, Instant::now()));
 
         eprintln!("{step}");
-        let others = self.services_that(|name, _| self.survivor.as_deref() != Some(name));
+        let others = self.select_lost_services(|name, _| self.survivor.as_deref() != Some(name));
         let lost = Instant::now();
         self.project.kill(&others.servers).await?;
         for lane in &mut self.lanes {
             lane.stop().await?;
         }
-        self.delete(&others.all).await?;
+        self.delete_services(&others.all).await?;
 
-        let begun = Instant::now();
-        self.follow(&self.claims.site, &[]).await?;
+        let started_at = Instant::now();
+        self.follow_procedure(&self.claims.site_restore, &[])
+            .await?;
         self.project.up(self.bounds.up).await?;
         self.wait_healthy(self.bounds.rejoin).await?;
-        self.check_restored_data(lost, begun, &sealed).await?;
+        self.check_restored_data(lost, started_at, &sealed).await?;
         for store in &self.logs {
             let component = &store.entry.component;
-            let found = store.read_back(|service| self.project.has(service)).await;
+            let found = store
+                .read_back(|service| self.project.has_service(service))
+                .await;
             let title = format!("{component}: every line is there that was backed up");
             self.score.check(component, &title, found);
         }
@@ -72,13 +75,13 @@ impl RecoveryTest {
     }
 
     /// The services that are about to be lost.
-    pub(super) fn services_that(
+    pub(super) fn select_lost_services(
         &self,
         are_lost: impl Fn(&str, &ComposeService) -> bool,
     ) -> LostServices {
         let (mut all, mut servers) = (Vec::new(), Vec::new());
         for (name, service) in self.project.layout().services() {
-            if !self.project.has(name) || !are_lost(name, service) {
+            if !self.project.has_service(name) || !are_lost(name, service) {
                 continue;
             }
             all.push(name.to_owned());
@@ -90,15 +93,15 @@ impl RecoveryTest {
     }
 
     /// Deletes these services, and every volume that no other one uses.
-    pub(super) async fn delete(&self, services: &[String]) -> Result<()> {
+    pub(super) async fn delete_services(&self, services: &[String]) -> Result<()> {
         let (name, services) = (&self.name, services.join(" "));
         let remove = format!("docker compose -p {name} rm --force --stop --volumes {services}");
-        self.shell.types(&remove).await?;
+        self.shell.run_command(&remove).await?;
         let unused = format!(
             "docker volume ls --quiet --filter label=com.docker.compose.project={name} --filter dangling=true"
         );
         let delete = format!("docker volume rm $({unused})");
-        self.shell.types(&delete).await.map(drop)
+        self.shell.run_command(&delete).await.map(drop)
     }
 
     /// Compares what came back with what was acknowledged before the loss. `sealed` says how far each client was when the last
@@ -106,7 +109,7 @@ impl RecoveryTest {
     async fn check_restored_data(
         &mut self,
         lost: Instant,
-        begun: Instant,
+        started_at: Instant,
         sealed: &[u64],
     ) -> Result<()> {
         let metrics = self.metrics().await?;
@@ -129,29 +132,30 @@ impl RecoveryTest {
                 let first = audit.lost.first().copied();
                 writes += audit.lost.len();
                 lane.ledger().last_audit = Some(audit);
-                let since = |first| self.marks.since(client, first, lost);
+                let since = |first| self.write_progress.time_since_write(client, first, lost);
                 missing = missing.max(Some(first.map_or(Duration::ZERO, since)));
                 is_whole &= !is_archived || first.is_none_or(|first| first >= sealed[client]);
             }
-            let took = begun.elapsed();
+            let took = started_at.elapsed();
             let outcome = match is_whole {
-                true => store.allows(missing.unwrap_or_default(), took),
+                true => store.check_within_claim(missing.unwrap_or_default(), took),
                 false => Err(anyhow!("writes are missing that were in the archive")),
             };
             let title =
                 format!("{component}: it is restored as claimed, without the last {writes} writes");
             self.score.check(component, &title, outcome);
-            let size = match metrics.of("backup_size_bytes", component)? / 1024.0 {
+            let size = match metrics.value("backup_size_bytes", component)? / 1024.0 {
                 large if large >= 1024.0 => format!("{:.1} MiB", large / 1024.0),
                 small => format!("{small:.1} KiB"),
             };
-            let or_none = |time: Option<Duration>| time.map_or_else(|| "-".to_owned(), show);
-            self.returned.push([
+            let or_none =
+                |time: Option<Duration>| time.map_or_else(|| "-".to_owned(), format_duration);
+            self.restore_results.push([
                 component.clone(),
-                or_none(store.losing),
+                or_none(store.max_data_loss),
                 or_none(missing),
-                or_none(store.within),
-                show(took),
+                or_none(store.max_restore_time),
+                format_duration(took),
                 size,
             ]);
         }

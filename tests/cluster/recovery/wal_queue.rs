@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 use lurus_e2e::files::read;
 use lurus_e2e::layout::Layout;
-use lurus_spec::targets::compose::programs::LINKED_CONFIG;
+use lurus_spec::targets::compose::programs::LINKED_CONFIG_PREFIX;
 
 /// The queue of a member that lets nothing wait.
 pub(super) struct WalQueue {
     /// The settings of the program that sends the log. It reads them each time.
     file: PathBuf,
-    before: String,
+    original_settings: String,
 }
 
 /// Where these settings are in a member.
@@ -25,22 +25,25 @@ const QUEUE_LIMIT: &str = "archive-push-queue-max=";
 
 impl WalQueue {
     /// Lets nothing wait in a member from now on.
-    pub(super) fn close(layout: &Layout, member: &str) -> Result<Self> {
+    pub(super) fn shrink_limit(layout: &Layout, member: &str) -> Result<Self> {
         let service = layout.service(member);
         let mounts = service.map_or_default(|service| service.mounts());
         let folder = mounts
             .iter()
-            .find(|mount| mount.to.trim_start_matches(LINKED_CONFIG) == FOLDER);
+            .find(|mount| mount.target.trim_start_matches(LINKED_CONFIG_PREFIX) == FOLDER);
         let folder = folder.with_context(|| format!("{member} has no files in {FOLDER}"))?;
-        let file = Path::new(folder.from).join("pgbackrest.conf");
-        let before = read(&file)?;
-        std::fs::write(&file, with_tiny_limit(&before)?)?;
-        Ok(Self { file, before })
+        let file = Path::new(folder.source).join("pgbackrest.conf");
+        let original_settings = read(&file)?;
+        std::fs::write(&file, with_tiny_limit(&original_settings)?)?;
+        Ok(Self {
+            file,
+            original_settings,
+        })
     }
 
     /// Lets as much wait as before.
-    pub(super) fn open(self) -> Result<()> {
-        Ok(std::fs::write(self.file, self.before)?)
+    pub(super) fn restore_limit(self) -> Result<()> {
+        Ok(std::fs::write(self.file, self.original_settings)?)
     }
 }
 

@@ -11,18 +11,18 @@ use lurus_spec::targets::local::Local;
 const PLACEHOLDERS: &str = "DATABASE TABLE MOMENT";
 
 /// The answer. The position of the moment is in the list that an earlier command has written to this file.
-const ANSWER: &str =
+const PLACEHOLDER_VALUES: &str =
     r#"postgres e2e_dropped "$(awk '/ files dropped$/ { print $3; exit }' moments.txt)""#;
 
 /// The first backups, and their restore tests.
-pub(super) fn first(plan: &Plan) -> Vec<RunbookStep> {
+pub(super) fn first_backup_steps(plan: &Plan) -> Vec<RunbookStep> {
     [steps(plan, "made"), steps(plan, "proven")].concat()
 }
 
 /// The steps before and after a procedure. The restore tests are last, so that they cover what was written since.
 pub(super) fn surrounding_steps(plan: &Plan, component: &str) -> [Vec<RunbookStep>; 2] {
     let table = find(plan, &format!("table-dropped-{component}"));
-    let before = [steps(plan, "made"), table_back(plan, table)].concat();
+    let before = [steps(plan, "made"), table_restore_steps(plan, table)].concat();
     [before, steps(plan, "proven")]
 }
 
@@ -32,13 +32,13 @@ fn find<'p>(plan: &'p Plan, id: &str) -> &'p Procedure {
 
 fn steps(plan: &Plan, id: &str) -> Vec<RunbookStep> {
     let steps = find(plan, id).steps.iter();
-    steps.map(|step| typed(plan, step)).collect()
+    steps.map(|step| runbook_step(plan, step)).collect()
 }
 
 /// Drops a table, and brings it back as the procedure says.
-fn table_back(plan: &Plan, procedure: &Procedure) -> Vec<RunbookStep> {
-    let mut acts = procedure.steps.iter().flat_map(|step| &step.actions);
-    let (primary, _) = acts.next().expect("the primary says what was dropped");
+fn table_restore_steps(plan: &Plan, procedure: &Procedure) -> Vec<RunbookStep> {
+    let mut actions = procedure.steps.iter().flat_map(|step| &step.actions);
+    let (primary, _) = actions.next().expect("the primary says what was dropped");
     let psql = ["psql", "-qAtd", "postgres", "-c"];
     let statements = [
         "CREATE TABLE e2e_dropped AS SELECT generate_series(1, 1000)",
@@ -49,25 +49,28 @@ fn table_back(plan: &Plan, procedure: &Procedure) -> Vec<RunbookStep> {
     let dropped = Instruction::run("Create a table, and drop it:", primary, dropped);
     let counted = psql.into_iter().chain(["SELECT count(*) FROM e2e_dropped"]);
     let counted = Instruction::run("Count the rows that are back:", primary, counted);
-    let mut steps = vec![typed(plan, &dropped)];
+    let mut steps = vec![runbook_step(plan, &dropped)];
     for step in &procedure.steps {
-        let mut step = typed(plan, step);
+        let mut step = runbook_step(plan, step);
         // The output goes into a file.
         step.expect = None;
         for line in &mut step.lines {
-            line.types = filled(&line.types);
+            line.command = fill_placeholders(&line.command);
         }
         steps.push(step);
     }
-    steps.push(typed(plan, &counted.expect("1000")));
+    steps.push(runbook_step(plan, &counted.expect("1000")));
     steps
 }
 
-fn filled(line: &str) -> String {
-    format!("{} >>moments.txt", line.replace(PLACEHOLDERS, ANSWER))
+fn fill_placeholders(line: &str) -> String {
+    format!(
+        "{} >>moments.txt",
+        line.replace(PLACEHOLDERS, PLACEHOLDER_VALUES)
+    )
 }
 
-fn typed(plan: &Plan, step: &Instruction) -> RunbookStep {
+fn runbook_step(plan: &Plan, step: &Instruction) -> RunbookStep {
     RunbookStep::new(&Local, plan, step)
 }
 
@@ -77,7 +80,7 @@ mod tests {
 
     #[test]
     fn a_reader_fills_in_the_moment() {
-        let line = filled("sh /etc/pgbackrest/one-table.sh DATABASE TABLE MOMENT");
+        let line = fill_placeholders("sh /etc/pgbackrest/one-table.sh DATABASE TABLE MOMENT");
         let (command, moment) = line.split_once(" \"$(").unwrap();
         assert_eq!(
             command,

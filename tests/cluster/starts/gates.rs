@@ -20,41 +20,43 @@ pub(super) struct UnavailableMembers {
 }
 
 /// Waits until a component has passed each of its gates.
-pub(super) async fn pass(
+pub(super) async fn wait_for_gates(
     drill: &mut LocalTest,
     shell: &LocalShell,
     plan: &Plan,
     (component, kind): (&Name, &str),
-    lacking: &UnavailableMembers,
+    unavailable: &UnavailableMembers,
 ) {
     for gated in plan.gates(component) {
         let title = format!("gate of {component}: {}", gated.gate.claim);
         // The gate of Prometheus is about all of its targets.
         let needed: Vec<&String> = if kind == Prometheus::KIND {
-            lacking.images.union(&lacking.metrics).collect()
+            unavailable.images.union(&unavailable.metrics).collect()
         } else {
             let members = gated.actions.iter().map(|(member, _)| member.as_str());
             members
-                .filter_map(|member| lacking.images.get(member))
+                .filter_map(|member| unavailable.images.get(member))
                 .collect()
         };
         if let Some(member) = needed.first() {
-            drill.score.leave_out(&title, &format!("it needs {member}"));
+            drill
+                .results
+                .record_skip(&title, &format!("it needs {member}"));
             continue;
         }
         let instruction = Instruction {
-            says: title.clone().into(),
+            description: title.clone().into(),
             actions: gated.actions.to_vec(),
             expect: Some(gated.expect.to_owned()),
-            until: None,
+            stop_marker: None,
             gate: None,
         };
         let step = RunbookStep::new(&Local, plan, &instruction);
         let ask = async || {
-            let printed = step.follow(async |line| shell.types(&line.types).await);
+            let printed = step.execute(async |line| shell.run_command(&line.command).await);
             printed.await.map(drop)
         };
-        let outcome = wait::until(&title, drill.bounds.rejoin, Duration::from_secs(5), ask).await;
-        drill.score.check(component.as_str(), &title, outcome);
+        let outcome = wait::until(&title, drill.limits.rejoin, Duration::from_secs(5), ask).await;
+        drill.results.check(component.as_str(), &title, outcome);
     }
 }

@@ -12,7 +12,7 @@ use lurus_e2e::interrupt::interruptible;
 use lurus_e2e::local_test::{self, LocalTest};
 use lurus_e2e::runbook::RunbookStep;
 use lurus_e2e::shell::LocalShell;
-use lurus_e2e::{check_monitoring, prepare, use_services};
+use lurus_e2e::{check_monitoring, exercise_services, prepare};
 use lurus_e2e::{images, process};
 use lurus_spec::Compiled;
 use lurus_spec::plan::{Instruction, Plan, Workload};
@@ -20,7 +20,7 @@ use lurus_spec::targets::local::Local;
 use tokio::process::Command;
 
 use super::gates::{self, UnavailableMembers};
-use super::table::{Case, Extra, PREFIX};
+use super::table::{Case, PREFIX, Variation};
 use super::{Options, backups, clusters, switchover};
 
 /// All that a start without Rust may need.
@@ -61,7 +61,7 @@ pub(super) async fn test(
     directory.disable_cleanup(options.keep);
     let root = &Utf8PathBuf::try_from(directory.path().to_owned())?;
     let local = files
-        .at(root.join("generated"))
+        .with_output_dir(root.join("generated"))
         .write(compiled)?
         .join("local");
     let plan = &compiled.plans["local"];
@@ -73,7 +73,7 @@ pub(super) async fn test(
         options,
     };
     link_tools(&root.join("tools"))?;
-    if let Extra::Provider = case.extra {
+    if let Variation::Provider = case.variation {
         fs::create_dir_all(local.join("secrets"))?;
         fs::write(
             local.join("secrets/.env"),
@@ -81,32 +81,35 @@ pub(super) async fn test(
         )?;
     }
     let secrets = format!("sh generated/{}/local/secrets.sh", compiled.name);
-    let printed = run.without_rust(&secrets).await?;
+    let printed = run.run_without_rust(&secrets).await?;
     let mut up = printed
         .lines()
         .last()
         .context("secrets.sh prints no command")?
         .to_owned();
     let mut settings = run.test_options()?;
-    match case.extra {
-        Extra::None | Extra::Backups => {}
-        Extra::OnlyStack(stack) => up = up.replace(".distributed.", &format!(".{stack}.")),
-        Extra::WebSocket(url) => settings.upgrade.push(url.to_owned()),
-        Extra::Provider => {
+    match case.variation {
+        Variation::None | Variation::Backups => {}
+        Variation::OnlyStack(stack) => up = up.replace(".distributed.", &format!(".{stack}.")),
+        Variation::WebSocket(url) => settings.upgrade.push(url.to_owned()),
+        Variation::Provider => {
             let file = write_provider(plan, &local)?;
             up = up.replace(" up ", &format!(" -f {} up ", file.strip_prefix(root)?));
             settings.compose.push(file.into());
         }
-        Extra::Switchover(after) => {
+        Variation::Switchover(after) => {
             let after = files.compile(&after().prefix(PREFIX))?;
-            files.at(root.join("new/generated")).write(&after)?;
+            files
+                .with_output_dir(root.join("new/generated"))
+                .write(&after)?;
         }
     }
     images::build(&local)?;
     let project = plan.identity().project();
-    let mut drill = LocalTest::open(compiled.known_as(), project, local.as_ref(), settings).await?;
+    let mut drill =
+        LocalTest::open(compiled.deployed_name(), project, local.as_ref(), settings).await?;
     let outcome = interruptible(run.start_and_use(&mut drill, up)).await;
-    drill.conclude(outcome).await
+    drill.finish(outcome).await
 }
 
 impl Run<'_> {
@@ -118,7 +121,7 @@ impl Run<'_> {
         let unwanted = unwanted.map(|(_, member)| member.name.to_string());
         let missing = UnavailableMembers {
             images: prepare(drill, unwanted.collect()).await?,
-            metrics: self.unseen(),
+            metrics: self.unseen_members(),
         };
         if !missing.images.is_empty() {
             up.push_str(" --pull=never");
@@ -129,44 +132,47 @@ impl Run<'_> {
                     .map(|member| format!(" --scale={member}=0")),
             );
         }
-        self.without_rust(&up).await?;
+        self.run_without_rust(&up).await?;
 
         let shell = LocalShell(self.root.into());
-        for step in self.first_uses(drill, &missing)? {
+        for step in self.check_first_uses(drill, &missing)? {
             let outcome = step
-                .follow(async |line| shell.types(&line.types).await)
+                .execute(async |line| shell.run_command(&line.command).await)
                 .await;
-            drill.score.check("", &step.description, outcome.map(drop));
+            drill
+                .results
+                .check("", &step.description, outcome.map(drop));
         }
-        use_services(drill).await?;
+        exercise_services(drill).await?;
         for component in &self.case.cluster().components {
             let name = &component.meta().name.value;
             let mut workloads = self.plan.workloads.iter();
             if workloads.any(|workload| workload.component == *name && self.starts(workload)) {
-                gates::pass(drill, &shell, self.plan, (name, component.kind()), &missing).await;
+                gates::wait_for_gates(drill, &shell, self.plan, (name, component.kind()), &missing)
+                    .await;
             }
         }
-        if let Extra::Switchover(_) = self.case.extra {
+        if let Variation::Switchover(_) = self.case.variation {
             let procedure = switchover::procedure(self.compiled, "pg", self.root);
-            switchover::follow(drill, &procedure).await?;
-        } else if !matches!(self.case.extra, Extra::OnlyStack(_)) {
+            switchover::follow_procedure(drill, &procedure).await?;
+        } else if !matches!(self.case.variation, Variation::OnlyStack(_)) {
             check_monitoring(drill, MACHINE_ALERTS).await?;
         }
         Ok(())
     }
 
     /// What has to work as soon as `up --wait` returns.
-    fn first_uses(
+    fn check_first_uses(
         &self,
         drill: &mut LocalTest,
         missing: &UnavailableMembers,
     ) -> Result<Vec<RunbookStep>> {
         let mut steps = Vec::new();
-        for usage in self.case.uses {
+        for usage in self.case.smoke_checks {
             if missing.images.contains(usage.member) {
                 drill
-                    .score
-                    .leave_out(usage.claim, &format!("it needs {}", usage.member));
+                    .results
+                    .record_skip(usage.claim, &format!("it needs {}", usage.member));
                 continue;
             }
             let mut members = self.plan.members().map(|(_, member)| &member.name);
@@ -176,21 +182,21 @@ impl Run<'_> {
             steps.push(RunbookStep::new(
                 &Local,
                 self.plan,
-                &step.expect(usage.prints),
+                &step.expect(usage.expected_output),
             ));
         }
-        if let Extra::Backups = self.case.extra {
-            steps.extend(backups::first(self.plan));
+        if let Variation::Backups = self.case.variation {
+            steps.extend(backups::first_backup_steps(self.plan));
         }
         Ok(steps)
     }
 
     fn starts(&self, workload: &Workload) -> bool {
-        !matches!(self.case.extra, Extra::OnlyStack(stack) if workload.stack.as_str() != stack)
+        !matches!(self.case.variation, Variation::OnlyStack(stack) if workload.stack.as_str() != stack)
     }
 
     /// The members of `--unseen` that this cluster has.
-    fn unseen(&self) -> BTreeSet<String> {
+    fn unseen_members(&self) -> BTreeSet<String> {
         let members = self
             .plan
             .members()
@@ -204,7 +210,7 @@ impl Run<'_> {
         let bound = format!("--bound-rejoin={}", self.options.timeout);
         let mut arguments = vec!["starts".to_owned(), "--only-up".to_owned(), bound];
         arguments.extend(
-            self.unseen()
+            self.unseen_members()
                 .iter()
                 .map(|member| format!("--unseen={member}")),
         );
@@ -213,7 +219,7 @@ impl Run<'_> {
     }
 
     /// Runs a command line with only [`TOOLS`] on the `PATH`.
-    async fn without_rust(&self, line: &str) -> Result<String> {
+    async fn run_without_rust(&self, line: &str) -> Result<String> {
         eprintln!("    $ {}", line.trim());
         let mut command = Command::new("sh");
         command.args(["-c", line]).current_dir(self.root);
@@ -236,7 +242,7 @@ fn link_tools(folder: &Utf8Path) -> Result<()> {
 
 /// Writes the certificate and the compose file of a managed PostgreSQL, and returns the latter.
 fn write_provider(plan: &Plan, local: &Utf8Path) -> Result<Utf8PathBuf> {
-    Files::certificate(&local.join("provider"), &[clusters::PROVIDER])?;
+    Files::create_certificate(&local.join("provider"), &[clusters::PROVIDER])?;
     let pin = plan
         .inventory
         .image("postgres")

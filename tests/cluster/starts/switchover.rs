@@ -29,41 +29,41 @@ pub(super) struct Procedure {
 }
 
 /// Follows a procedure while clients write, waits until every member has rejoined, and reads everything back.
-pub(super) async fn follow(drill: &mut LocalTest, procedure: &Procedure) -> Result<()> {
+pub(super) async fn follow_procedure(drill: &mut LocalTest, procedure: &Procedure) -> Result<()> {
     drill.open_lanes(FailureMode::Stopped).await?;
     let title = &procedure.title;
     eprintln!("{title}");
-    lane::start(&mut drill.lanes, "the procedure", drill.bounds.others).await?;
+    lane::start(&mut drill.lanes, "the procedure", drill.limits.others).await?;
     let (first, shell) = (Instant::now(), LocalShell(procedure.directory.clone()));
     for (number, step) in (1..).zip(&procedure.steps) {
         eprintln!("  {number}. {}", step.description);
         let outcome = step
-            .follow(async |line| shell.types(&line.types).await)
+            .execute(async |line| shell.run_command(&line.command).await)
             .await
             .map(drop);
         let failed = outcome.is_err();
         let done = format!("{title}: step {number}");
-        drill.score.check("", &done, outcome);
+        drill.results.check("", &done, outcome);
         if failed {
             bail!("skipped the rest of the procedure");
         }
     }
-    let bound = drill.bounds.rejoin;
+    let bound = drill.limits.rejoin;
     let last = Instant::now();
     let health = drill.wait_healthy(bound).await;
     let done = format!("{title}: every member has joined and is up to date");
-    drill.score.check("", &done, health);
+    drill.results.check("", &done, health);
     let what = "every client gets answers after the procedure";
-    let recovered = async || lane::recovered(&drill.lanes, last);
-    let recovered = wait::until(what, drill.bounds.others, INTERVAL, recovered).await;
+    let recovered = async || lane::ensure_recovered(&drill.lanes, last);
+    let recovered = wait::until(what, drill.limits.others, INTERVAL, recovered).await;
     let done = format!("{title}: writes work afterwards");
-    drill.score.check("", &done, recovered);
+    drill.results.check("", &done, recovered);
     lane::stop(&mut drill.lanes).await?;
-    let during = (first, Instant::now());
-    let longest = lane::longest_pause(drill.lanes.iter(), during, bound);
+    let window = (first, Instant::now());
+    let longest = lane::longest_pause(drill.lanes.iter(), window, bound);
     let longest = longest.map_or(Duration::ZERO, |(pause, _)| pause);
     let event = "longest pause of writes";
-    drill.score.measure(title, event, longest, bound);
+    drill.results.record_duration(title, event, longest, bound);
     drill.read_back(&format!("after: {title}")).await;
     Ok(())
 }
@@ -80,7 +80,7 @@ pub(super) fn procedure(compiled: &Compiled, component: &str, root: &Utf8Path) -
     for step in &procedure.steps {
         let mut step = RunbookStep::new(&Local, plan, step);
         if step.lines.is_empty() {
-            step.lines = another_description(compiled);
+            step.lines = switch_description_commands(compiled);
         }
         steps.push(step);
     }
@@ -94,7 +94,7 @@ pub(super) fn procedure(compiled: &Compiled, component: &str, root: &Utf8Path) -
 
 /// What to type where a step only asks for another description: its files replace the old ones, and the cluster is started with them
 /// in the same way as the first time.
-fn another_description(compiled: &Compiled) -> Vec<Line> {
+fn switch_description_commands(compiled: &Compiled) -> Vec<Line> {
     let name = &compiled.name;
     let copy =
         format!("cp --recursive --remove-destination new/generated/{name}/. generated/{name}");
@@ -103,7 +103,9 @@ fn another_description(compiled: &Compiled) -> Vec<Line> {
     // `--wait` would give up at a member that has not yet recovered.
     let up = up.map(|step| step.command.replace("--wait", "-d"));
     let lines = [copy].into_iter().chain(up);
-    lines.map(|types| Line::new(name, types)).collect()
+    lines
+        .map(|command_line| Line::new(name, command_line))
+        .collect()
 }
 
 #[cfg(test)]
@@ -115,11 +117,19 @@ mod tests {
         let compiled = lurus_spec::compile(&super::super::clusters::before_switchover()).unwrap();
         let procedure = procedure(&compiled, "pg", "/x".into());
         let lines = procedure.steps.iter().flat_map(|step| &step.lines);
-        let typed: Vec<&str> = lines.map(|line| line.types.as_str()).collect();
-        let at = |text| typed.iter().position(|line| line.contains(text)).unwrap();
+        let command_lines: Vec<&str> = lines.map(|line| line.command.as_str()).collect();
+        let at = |text| {
+            command_lines
+                .iter()
+                .position(|line| line.contains(text))
+                .unwrap()
+        };
         let copied = at("cp --recursive --remove-destination new/generated/switchover/.");
-        assert!(typed[copied + 1].starts_with("docker compose"));
-        assert!(at("DROP TABLE") < copied && copied < typed.len() - 2);
-        assert!(typed.last().unwrap().contains("-try"), "{typed:?}");
+        assert!(command_lines[copied + 1].starts_with("docker compose"));
+        assert!(at("DROP TABLE") < copied && copied < command_lines.len() - 2);
+        assert!(
+            command_lines.last().unwrap().contains("-try"),
+            "{command_lines:?}"
+        );
     }
 }

@@ -12,21 +12,21 @@ pub(super) struct Case {
     pub(super) name: String,
     describe: fn() -> Cluster,
     requires_tls: bool,
-    pub(super) uses: &'static [Use],
-    pub(super) extra: Extra,
+    pub(super) smoke_checks: &'static [SmokeCheck],
+    pub(super) variation: Variation,
 }
 
 /// A script that runs in a member as soon as `up --wait` returns, and gets one try. The clients of `clients.json` follow.
-pub(super) struct Use {
+pub(super) struct SmokeCheck {
     pub(super) claim: &'static str,
     pub(super) member: &'static str,
     pub(super) script: &'static str,
-    pub(super) prints: &'static str,
+    pub(super) expected_output: &'static str,
 }
 
 /// What sets a case apart from a plain start.
 #[derive(Clone, Copy)]
-pub(super) enum Extra {
+pub(super) enum Variation {
     None,
     /// The first backups and restore tests are run, as the runbook says.
     Backups,
@@ -40,107 +40,107 @@ pub(super) enum Extra {
     WebSocket(&'static str),
 }
 
-const SQL: Use = Use {
+const SQL: SmokeCheck = SmokeCheck {
     claim: "an application writes and reads with its connection strings",
     member: "client-1",
     script: "psql \"$PG_DSN\" -qc 'CREATE TABLE first_use AS SELECT 42 AS id'; \
              psql \"$PG_REPLICA_DSN\" -Atc 'TABLE first_use'",
-    prints: "42",
+    expected_output: "42",
 };
 
-const DISTRIBUTED: Use = Use {
+const DISTRIBUTED: SmokeCheck = SmokeCheck {
     claim: "a table is distributed, and read from the worker",
     member: "client-1",
     script: "psql \"$PG_DSN\" -qc \"SELECT create_distributed_table('first_use', 'id')\"; \
              psql \"$PG_DSN\" -Atc 'TABLE first_use'",
-    prints: "42",
+    expected_output: "42",
 };
 
-const ALERT: Use = Use {
+const ALERT: SmokeCheck = SmokeCheck {
     claim: "Alertmanager takes an alert, and lists it",
     member: "alertmanager-1",
     script: "url='--alertmanager.url=http://alertmanager-1:9093 --http.config.file=/tmp/amtool.yml'; \
              amtool $url alert add alertname=FirstUse; \
              amtool $url --output=json alert query | grep -o FirstUse",
-    prints: "FirstUse",
+    expected_output: "FirstUse",
 };
 
-const PANEL: Use = Use {
+const PANEL: SmokeCheck = SmokeCheck {
     claim: "Grafana queries Prometheus for its administrator",
     member: "grafana-1",
     script: "wget -q -O - \"http://admin:$GF_SECURITY_ADMIN_PASSWORD@grafana-1:3000\
              /api/datasources/proxy/uid/prometheus/api/v1/query?query=1\" | grep -o scalar",
-    prints: "scalar",
+    expected_output: "scalar",
 };
 
-const REPLICAS: Use = Use {
+const REPLICAS: SmokeCheck = SmokeCheck {
     claim: "the pool leads to a primary with both replicas",
     member: "pg-1",
     script: "PGPASSWORD=$ROLE_APP_PASSWORD psql -h pgbouncer-1 -p 6432 -U lurus -d lurus_billing \
              -Atc 'SELECT count(*) FROM pg_stat_replication'",
-    prints: "2",
+    expected_output: "2",
 };
 
-const SLOTS: Use = Use {
+const SLOTS: SmokeCheck = SmokeCheck {
     claim: "the Redis Cluster is formed",
     member: "redis-1",
     script: "redis-cli --tls --cacert /etc/cluster-tls/ca.crt -p 7501 cluster info | grep -o 'cluster_state:[a-z]*'",
-    prints: "cluster_state:ok",
+    expected_output: "cluster_state:ok",
 };
 
-const STREAMS: Use = Use {
+const STREAMS: SmokeCheck = SmokeCheck {
     claim: "the streams exist",
     member: "nats-1",
     script: "sh /etc/nats/ask.sh app '$JS.API.STREAM.NAMES' | grep -o EVENTS",
-    prints: "EVENTS",
+    expected_output: "EVENTS",
 };
 
-const LEADER: Use = Use {
+const LEADER: SmokeCheck = SmokeCheck {
     claim: "Consul has a leader",
     member: "consul-1",
     script: "consul operator raft list-peers | grep -ow leader",
-    prints: "leader",
+    expected_output: "leader",
 };
 
 /// Every built-in product at the smallest size that `check` allows. Each row runs in plaintext, and as `NAME-tls` with TLS required.
-fn smallest() -> Vec<Case> {
-    let websocket = Extra::WebSocket("www.example.com/live/");
+fn smallest_cases() -> Vec<Case> {
+    let websocket = Variation::WebSocket("www.example.com/live/");
     vec![
         case("stores", clusters::stores)
-            .uses(&[SQL])
-            .with(Extra::Backups),
-        case("streaming", clusters::streaming).uses(&[SQL]),
-        case("citus", || clusters::citus(1, 1, 0)).uses(&[SQL, DISTRIBUTED]),
+            .with_smoke_check(&[SQL])
+            .with(Variation::Backups),
+        case("streaming", clusters::streaming).with_smoke_check(&[SQL]),
+        case("citus", || clusters::citus(1, 1, 0)).with_smoke_check(&[SQL, DISTRIBUTED]),
         case("managed", clusters::managed)
-            .uses(&[SQL])
-            .with(Extra::Provider),
+            .with_smoke_check(&[SQL])
+            .with(Variation::Provider),
         case("redis-cluster", || clusters::redis_cluster(3, 3, 1)),
-        case("consul", clusters::consul).uses(&[LEADER]),
+        case("consul", clusters::consul).with_smoke_check(&[LEADER]),
         case("clickhouse", clusters::clickhouse),
         case("edge", clusters::edge)
-            .uses(&[ALERT, PANEL])
+            .with_smoke_check(&[ALERT, PANEL])
             .with(websocket),
     ]
 }
 
 /// Larger clusters, with the encryption that they describe.
-fn larger() -> Vec<Case> {
+fn larger_cases() -> Vec<Case> {
     let example = || lurus_example::clusters().remove(0);
-    let stack = |name| case(&format!("stack-{name}"), example).with(Extra::OnlyStack(name));
-    let switchover = Extra::Switchover(clusters::after_switchover);
+    let stack = |name| case(&format!("stack-{name}"), example).with(Variation::OnlyStack(name));
+    let switchover = Variation::Switchover(clusters::after_switchover);
     vec![
         case("switchover", clusters::before_switchover).with(switchover),
-        stack("pg-ha").uses(&[REPLICAS]),
-        stack("redis-cluster").uses(&[SLOTS]),
-        stack("nats-cluster").uses(&[STREAMS]),
-        stack("consul").uses(&[LEADER]),
-        case("template", || shop::clusters().remove(0)).with(Extra::Backups),
-        case("example", example).with(Extra::Backups),
+        stack("pg-ha").with_smoke_check(&[REPLICAS]),
+        stack("redis-cluster").with_smoke_check(&[SLOTS]),
+        stack("nats-cluster").with_smoke_check(&[STREAMS]),
+        stack("consul").with_smoke_check(&[LEADER]),
+        case("template", || shop::clusters().remove(0)).with(Variation::Backups),
+        case("example", example).with(Variation::Backups),
     ]
 }
 
 pub(super) fn cases() -> Vec<Case> {
-    let both = smallest().into_iter().flat_map(|plaintext| {
+    let both = smallest_cases().into_iter().flat_map(|plaintext| {
         let encrypted = Case {
             name: format!("{}-tls", plaintext.name),
             requires_tls: true,
@@ -148,7 +148,7 @@ pub(super) fn cases() -> Vec<Case> {
         };
         [plaintext, encrypted]
     });
-    both.chain(larger()).collect()
+    both.chain(larger_cases()).collect()
 }
 
 fn case(name: &str, describe: fn() -> Cluster) -> Case {
@@ -156,18 +156,21 @@ fn case(name: &str, describe: fn() -> Cluster) -> Case {
         name: name.to_owned(),
         describe,
         requires_tls: false,
-        uses: &[],
-        extra: Extra::None,
+        smoke_checks: &[],
+        variation: Variation::None,
     }
 }
 
 impl Case {
-    fn uses(self, uses: &'static [Use]) -> Self {
-        Self { uses, ..self }
+    fn with_smoke_check(self, smoke_checks: &'static [SmokeCheck]) -> Self {
+        Self {
+            smoke_checks,
+            ..self
+        }
     }
 
-    fn with(self, extra: Extra) -> Self {
-        Self { extra, ..self }
+    fn with(self, variation: Variation) -> Self {
+        Self { variation, ..self }
     }
 
     pub(super) fn cluster(&self) -> Cluster {
@@ -190,7 +193,7 @@ mod tests {
 
     #[test]
     fn every_built_in_product_has_a_row() {
-        let components = smallest()
+        let components = smallest_cases()
             .into_iter()
             .flat_map(|case| case.cluster().components);
         let kinds: BTreeSet<&str> = components.map(|component| component.kind()).collect();
@@ -205,11 +208,11 @@ mod tests {
         let mut refused = Vec::new();
         for case in cases() {
             let mut clusters = vec![case.cluster()];
-            if let Extra::OnlyStack(_) = case.extra {
+            if let Variation::OnlyStack(_) = case.variation {
                 // The case `example` compiles it.
                 continue;
             }
-            if let Extra::Switchover(after) = case.extra {
+            if let Variation::Switchover(after) = case.variation {
                 clusters.push(after());
             }
             for cluster in clusters {
@@ -223,7 +226,7 @@ mod tests {
 
     #[test]
     fn check_allows_no_smaller_size() {
-        for case in smallest() {
+        for case in smallest_cases() {
             let cluster = case.cluster();
             let checked = check(&cluster).unwrap();
             for (name, declaration) in &checked.declarations {

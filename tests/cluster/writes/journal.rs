@@ -61,7 +61,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<Entry<'_>>> {
 }
 
 /// The numbers that a store has acknowledged, by writer and lane.
-pub(super) fn by_lane<'a>(
+pub(super) fn acknowledged_by_lane<'a>(
     entries: &[Entry<'a>],
     store: &str,
 ) -> BTreeMap<(&'a str, &'a str), BTreeSet<u64>> {
@@ -95,9 +95,9 @@ pub(super) fn pauses_by_phase(entries: &[Entry<'_>], stores: &[&str]) -> (String
     table.extend(stores.iter().map(|store| format!("{store:>11}")));
     for phase in phases {
         table += &format!("\n{phase:40}");
-        for own in &all {
-            let during = own.iter().filter(|(when, _)| *when == phase);
-            let longest = during.map(|(_, pause)| *pause).max();
+        for store_pauses in &all {
+            let in_phase = store_pauses.iter().filter(|(when, _)| *when == phase);
+            let longest = in_phase.map(|(_, pause)| *pause).max();
             is_complete &= longest.is_some();
             table += &match longest {
                 Some(pause) => format!("{:9.1} s", pause.as_secs_f64()),
@@ -121,7 +121,7 @@ mod tests {
         let entries = parse(JOURNAL).unwrap();
         let pauses = pauses(&entries, "postgres");
         assert_eq!(pauses[1], ("a reboot", Duration::from_secs(3)));
-        assert_eq!(by_lane(&entries, "postgres").len(), 2);
+        assert_eq!(acknowledged_by_lane(&entries, "postgres").len(), 2);
     }
 
     #[test]

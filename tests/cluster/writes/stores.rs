@@ -56,7 +56,7 @@ pub(super) struct Stores {
 
 /// The contents of the file `writes`.
 #[derive(PartialEq, Eq)]
-pub(super) struct Order {
+pub(super) struct WriteSettings {
     /// `None` means TLS if the store serves it.
     tls: Option<bool>,
     pub(super) phase: String,
@@ -89,10 +89,10 @@ impl Stores {
         self.folder.join("confirmed")
     }
 
-    pub(super) fn order(&self) -> Option<Order> {
+    pub(super) fn write_settings(&self) -> Option<WriteSettings> {
         let text = fs::read_to_string(self.folder.join("writes")).ok()?;
         let (how, phase) = text.trim().split_once(' ')?;
-        Some(Order {
+        Some(WriteSettings {
             tls: (how != "any").then_some(how == "tls"),
             phase: phase.to_owned(),
         })
@@ -119,7 +119,7 @@ impl Stores {
         let current = fs::read_to_string(clients.join(".env")).ok();
         let mut all: Vec<&str> = accepted.into_iter().chain(current.as_deref()).collect();
         all.dedup();
-        let kinds = match self.order().and_then(|order| order.tls) {
+        let kinds = match self.write_settings().and_then(|order| order.tls) {
             Some(tls) => vec![tls],
             None if clients.join("provided/tls.d/client/ca.crt").exists() => vec![true, false],
             None => vec![false],

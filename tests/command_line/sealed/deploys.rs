@@ -7,7 +7,7 @@ const ON_HOST: &str = "grep -qx MAIL_TOKEN=token-2 ~/host/shop/.env";
 #[test]
 #[ignore = "needs age"]
 fn a_rollout_deploys_a_third_party_value_and_never_an_older_one() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     let second = first.colleague();
     first.deploy();
     first.share_host(&second);
@@ -25,9 +25,9 @@ fn a_rollout_deploys_a_third_party_value_and_never_an_older_one() {
         .ok("git clean -fdxq; CI=true xtask rollout shop --yes")
         .assert_prints("new value of MAIL_TOKEN")
         .assert_prints("web-1")
-        .hides("cache-1");
+        .assert_not_printed("cache-1");
     second.ok(ON_HOST);
-    assert_eq!(second.ok("git status --porcelain").out, "");
+    assert_eq!(second.ok("git status --porcelain").stdout, "");
     second
         .ok("xtask rollout shop")
         .assert_prints("nothing to do");
@@ -51,10 +51,10 @@ fn rotate_learns_from_the_hosts_what_the_copies_have_forgotten() {
     clone.ok("xtask secrets shop --on hosts; mv ~/host ~/down");
     let rotate = "xtask secrets rotate shop MAIL_TOKEN FORUM_SESSION --on hosts";
     clone
-        .refuses(&format!("{rotate} --yes"), 1)
+        .assert_refuses(&format!("{rotate} --yes"), 1)
         .assert_prints("no route");
     clone.ok("mv ~/down ~/host");
-    clone.refuses(&format!("{rotate} --plan"), 0);
+    clone.assert_refuses(&format!("{rotate} --plan"), 0);
     clone.ok(&format!(
         "{rotate} --yes; {ON_HOST}; grep -q sixteen-characters ~/host/shop/.env"
     ));
@@ -71,7 +71,7 @@ fn rotate_key_by_name(clone: &Laptop) -> String {
     clone
         .ok("xtask secrets rotate shop --on hosts --plan")
         .assert_prints("CACHE_PASSWORD: ")
-        .hides("FORUM_SESSION: ")
+        .assert_not_printed("FORUM_SESSION: ")
         .assert_prints(&format!("`cargo {by_name}` replaces it"));
 
     clone
@@ -94,15 +94,15 @@ fn a_key_rotates_only_by_name_and_its_old_values_are_kept() {
     assert_eq!(clone.value("FORUM_SESSION"), "sixteen-characters");
     for previous in [first, second] {
         let found = clone.ok(&format!("grep -c '{previous}' generated/{STORE}"));
-        assert_eq!(found.out, "1\n");
+        assert_eq!(found.stdout, "1\n");
     }
 }
 
 #[test]
 #[ignore = "needs age"]
 fn the_old_value_of_a_key_is_sealed_with_the_new_one() {
-    let first = Laptop::first();
-    first.add("forum");
+    let first = Laptop::first_clone();
+    first.add_feature("forum");
     let previous = rotate_key_by_name(&first);
     first.ok("commit");
     let second = first.colleague();
@@ -115,8 +115,8 @@ fn the_old_value_of_a_key_is_sealed_with_the_new_one() {
 #[test]
 #[ignore = "needs age"]
 fn a_pull_request_fails_without_a_key_if_its_rollout_would() {
-    let first = Laptop::first();
-    first.add("forum");
+    let first = Laptop::first_clone();
+    first.add_feature("forum");
     first.deploy();
     let job = first.non_reader();
     let check = |code| job.run("git pull -q; xtask check", code);
@@ -129,7 +129,7 @@ fn a_pull_request_fails_without_a_key_if_its_rollout_would() {
     first.ok("rm ~/host/full; commit");
     check(1).assert_prints("the rotation of FORUM_SESSION is unfinished");
     first.ok("xtask secrets rotate shop --on hosts --yes");
-    first.add("queue");
+    first.add_feature("queue");
     check(0);
     first.ok("sed -i s/queue/moved-queue/ features; commit");
     check(1).assert_prints("the certificates of queue-1 on hosts need other names");
@@ -140,16 +140,16 @@ fn a_pull_request_fails_without_a_key_if_its_rollout_would() {
 #[test]
 #[ignore = "needs age"]
 fn a_registry_token_from_the_environment_is_never_stored() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     first.ok("echo registry >features; xtask gen; commit; echo short-lived >~/token");
     first.deploy();
     first.run("xtask check", 1).assert_prints("lacks HUB_TOKEN");
     for source in ["=short-lived", "_COMMAND='cat ~/token'"] {
         first
             .ok(&format!("export CI=true LURUS_LOGIN_HUB_TOKEN{source}; xtask check; xtask rollout shop --yes"))
-            .hides("short-lived");
+            .assert_not_printed("short-lived");
         first.run("grep -r short-lived .", 1);
-        assert_eq!(first.ok("git status --porcelain").out, "");
+        assert_eq!(first.ok("git status --porcelain").stdout, "");
     }
     for (command, expected) in [("false", "failed"), ("true", "exactly one line")] {
         first

@@ -5,8 +5,8 @@ use super::Laptop;
 #[test]
 #[ignore = "needs age"]
 fn a_feature_that_returns_gets_its_old_key() {
-    let first = Laptop::first();
-    first.add("vault").assert_prints("new: FILES_KEY");
+    let first = Laptop::first_clone();
+    first.add_feature("vault").assert_prints("new: FILES_KEY");
     let key = first.value("FILES_KEY");
     for undo in ["git reset -q --hard HEAD^", "git revert --no-edit HEAD"] {
         first
@@ -15,7 +15,7 @@ fn a_feature_that_returns_gets_its_old_key() {
             ))
             .assert_prints("removed: FILES_KEY");
         first
-            .add("vault")
+            .add_feature("vault")
             .assert_prints("restored: FILES_KEY from commit");
         assert_eq!(first.value("FILES_KEY"), key);
     }
@@ -31,7 +31,10 @@ fn a_feature_that_returns_gets_its_old_key() {
 #[test]
 #[ignore = "needs age"]
 fn a_deleted_ca_is_not_replaced() {
-    let (first, path) = (Laptop::first(), "shop/provided/tls.d/hosts/current/ca.key");
+    let (first, path) = (
+        Laptop::first_clone(),
+        "shop/provided/tls.d/hosts/current/ca.key",
+    );
     let key = first.fixture.read(path);
     first.ok("git rm -qr secrets/shop/provided; commit; git clean -fdxq; xtask secrets shop --on hosts; xtask check");
     assert!(first.fixture.read(path) == key);
@@ -40,14 +43,14 @@ fn a_deleted_ca_is_not_replaced() {
 #[test]
 #[ignore = "needs age"]
 fn a_value_goes_back_only_on_purpose() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     first.ok("echo token-2 | xtask secrets set shop MAIL_TOKEN; commit; git revert --no-edit HEAD; git clean -fdxq");
     for command in [
         "xtask check",
         "xtask rollout shop --yes --anyway=uncommitted-files",
     ] {
         first
-            .refuses(command, 1)
+            .assert_refuses(command, 1)
             .assert_prints("MAIL_TOKEN lacks the change of");
     }
     first
@@ -61,7 +64,7 @@ fn a_value_goes_back_only_on_purpose() {
         ("MAIL_TOKN@HEAD", 1),
         ("provided/web", 2),
     ] {
-        first.refuses(&format!("xtask secrets seal shop --take {take}"), code);
+        first.assert_refuses(&format!("xtask secrets seal shop --take {take}"), code);
     }
     first
         .ok("xtask secrets seal shop --take MAIL_TOKEN@HEAD^; commit; xtask check; xtask rollout shop --plan")
@@ -76,8 +79,8 @@ fn a_removal_and_its_rotation_survive_a_colleagues_new_reader() {
     let add = |name| {
         format!("xtask secrets add-reader shop {name} $(age-keygen | age-keygen -y); commit")
     };
-    let first = Laptop::first();
-    first.add("forum");
+    let first = Laptop::first_clone();
+    first.add_feature("forum");
     first.ok(&add("leaver"));
     let second = first.colleague();
     first.ok(&add("newcomer"));
@@ -99,7 +102,7 @@ fn a_removal_and_its_rotation_survive_a_colleagues_new_reader() {
     for git in ["merge", "rebase", "merge --squash"] {
         start(git);
         second
-            .refuses("xtask check", 1)
+            .assert_refuses("xtask check", 1)
             .assert_prints("the list of readers has a merge conflict");
         second.ok("xtask secrets seal shop --yes; commit");
         survives();
@@ -108,7 +111,7 @@ fn a_removal_and_its_rotation_survive_a_colleagues_new_reader() {
     start("merge");
     second.ok(&format!("{take_main}; commit; git clean -fdxq"));
     second
-        .refuses("xtask check", 1)
+        .assert_refuses("xtask check", 1)
         .assert_prints("FORUM_SESSION lacks")
         .assert_prints("provided/tls.d/hosts lacks");
     second.ok("xtask secrets seal shop --yes");
@@ -122,7 +125,7 @@ fn a_removal_and_its_rotation_survive_a_colleagues_new_reader() {
         .assert_prints("leaver was removed");
     second.ok("xtask secrets remove-reader shop leaver");
     second
-        .refuses("xtask secrets shop", 1)
+        .assert_refuses("xtask secrets shop", 1)
         .assert_prints("version of FORUM_SESSION, provided/tls.d/hosts");
     second.ok("xtask secrets seal shop --ours");
     survives();

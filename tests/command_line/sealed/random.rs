@@ -49,13 +49,13 @@ fn no_order_of_commands_loses_a_value_or_readmits_a_reader() {
     let seeds = std::env::var("SECRETS_SEEDS").unwrap_or_else(|_| "1".to_owned());
     for seed in seeds.split_whitespace() {
         println!("seed {seed}");
-        play(&mut Random(seed.parse().unwrap()));
+        run_random_steps(&mut Random(seed.parse().unwrap()));
     }
 }
 
-fn play(random: &mut Random) {
-    let first = Laptop::first();
-    first.add("forum");
+fn run_random_steps(random: &mut Random) {
+    let first = Laptop::first_clone();
+    first.add_feature("forum");
     let second = first.colleague();
     // For each guest, their key and every cluster key that it has opened.
     first.ok(&format!(
@@ -114,12 +114,12 @@ fn play(random: &mut Random) {
                 run(&format!(
                     "for one in $(git rev-list --no-merges -1 --skip {skip} start..); do git revert --no-edit $one || true; done"
                 ));
-                settle(clone, model, &model.clone(), step, random);
+                follow_merge_advice(clone, model, &model.clone(), step, random);
             }
             _ => {
                 let (from, merge) = (clones[1 - who].path(""), MERGES[random.below(MERGES.len())]);
                 run(&format!("git fetch -q {}; {merge} || true", from.display()));
-                settle(clone, model, &other, step, random);
+                follow_merge_advice(clone, model, &other, step, random);
             }
         }
         clone.ok("git add -A; git commit -q --allow-empty -m step; xtask check");
@@ -128,19 +128,25 @@ fn play(random: &mut Random) {
 }
 
 /// Does what the commands advise after git has brought in `other`.
-fn settle(clone: &Laptop, model: &mut Model, other: &Model, step: usize, random: &mut Random) {
-    let checked = clone.ok("xtask check || echo refused").output;
-    let mut said = match checked.contains("refused\n") {
+fn follow_merge_advice(
+    clone: &Laptop,
+    model: &mut Model,
+    other: &Model,
+    step: usize,
+    random: &mut Random,
+) {
+    let checked = clone.ok("xtask check || echo refused").combined;
+    let mut output = match checked.contains("refused\n") {
         true => {
             clone
                 .ok("xtask secrets seal shop --yes || echo refused")
-                .output
+                .combined
         }
-        false => clone.ok("xtask secrets shop --on hosts").output,
+        false => clone.ok("xtask secrets shop --on hosts").combined,
     };
     let mut takes = String::new();
     for name in NAMES {
-        let offers = said
+        let offers = output
             .lines()
             .filter_map(|line| line.strip_prefix("  --take ")?.split(' ').next());
         let offers: Vec<&str> = offers.filter(|offer| offer.starts_with(name)).collect();
@@ -149,27 +155,27 @@ fn settle(clone: &Laptop, model: &mut Model, other: &Model, step: usize, random:
         }
     }
     if !takes.is_empty() {
-        said = clone
+        output = clone
             .ok(&format!("xtask secrets seal shop --yes{takes}"))
-            .output;
+            .combined;
     }
-    println!("{checked}{said}");
-    assert!(!said.contains("refused\n"));
+    println!("{checked}{output}");
+    assert!(!output.contains("refused\n"));
     for (at, name) in NAMES.into_iter().enumerate() {
-        let (now, own, theirs) = (clone.value(name), &model.values[at], &other.values[at]);
+        let (now, ours, theirs) = (clone.value(name), &model.values[at], &other.values[at]);
         let was_asked = takes.contains(name);
         if model.steps[at].is_superset(&other.steps[at]) {
-            assert!(now == *own && !was_asked, "{name} went back");
+            assert!(now == *ours && !was_asked, "{name} went back");
         } else if other.steps[at].is_superset(&model.steps[at]) {
             assert!(now == *theirs && !was_asked, "the newer {name} is lost");
         } else {
-            assert!(was_asked || own == theirs, "nobody has chosen {name}");
-            assert!(now == *own || now == *theirs, "{name} has a third value");
+            assert!(was_asked || ours == theirs, "nobody has chosen {name}");
+            assert!(now == *ours || now == *theirs, "{name} has a third value");
         }
-        let is_named = said
+        let is_named = output
             .lines()
             .any(|line| line.starts_with("updated:") && line.contains(name));
-        assert!(now == *own || is_named, "{name} has changed in silence");
+        assert!(now == *ours || is_named, "{name} has changed in silence");
         model.values[at] = now;
         model.steps[at].extend(
             other.steps[at]
@@ -180,7 +186,7 @@ fn settle(clone: &Laptop, model: &mut Model, other: &Model, step: usize, random:
     }
     model.added.extend(other.added.clone());
     model.removed.extend(other.removed.clone());
-    let confirmed = said
+    let confirmed = output
         .lines()
         .filter_map(|line| line.strip_prefix("  - ")?.rsplit(' ').next());
     model.removed.extend(confirmed.map(str::to_owned));
@@ -212,7 +218,10 @@ fn verify(clone: &Laptop, model: &Model) {
             "find secrets -name '*.age' -exec age -d -i ~/guests/{guest} -o ~/plain {{}} ';' -print"
         );
         assert_eq!(
-            clone.ok(&opened).assert_prints("no identity matched").out,
+            clone
+                .ok(&opened)
+                .assert_prints("no identity matched")
+                .stdout,
             "",
             "{guest} can read"
         );

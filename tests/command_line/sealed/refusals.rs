@@ -5,7 +5,7 @@ use super::Laptop;
 #[test]
 #[ignore = "needs age"]
 fn a_clone_without_a_key_compiles_and_is_told_whom_to_ask() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     let other = first.non_reader();
     for command in [
         "secrets shop",
@@ -14,7 +14,7 @@ fn a_clone_without_a_key_compiles_and_is_told_whom_to_ask() {
         "rollout shop --yes",
     ] {
         other
-            .refuses(&format!("xtask {command}"), 1)
+            .assert_refuses(&format!("xtask {command}"), 1)
             .assert_prints("ask a reader (first) to run `cargo xtask secrets add-reader shop");
     }
     other.ok("age-keygen -o ~/key; rm -r ~/.ssh");
@@ -36,7 +36,7 @@ fn a_clone_without_a_key_compiles_and_is_told_whom_to_ask() {
         ("LURUS_KEY_FILE=~/key PATH=~", "`sudo apt install age`"),
     ] {
         other
-            .refuses(&format!("{source} xtask secrets shop"), 1)
+            .assert_refuses(&format!("{source} xtask secrets shop"), 1)
             .assert_prints(expected);
     }
     other.ok("printf '#!/bin/sh\\ntouch ~/called' >~/age; chmod +x ~/age; xtask gen; xtask check; xtask diff");
@@ -44,25 +44,25 @@ fn a_clone_without_a_key_compiles_and_is_told_whom_to_ask() {
         .fixture
         .write("shop/local/secrets/.env", "MAIL_TOKEN=any\n");
     other.ok("xtask secrets shop --on local; test ! -e ~/called");
-    assert_eq!(other.ok("git status --porcelain").out, "");
+    assert_eq!(other.ok("git status --porcelain").stdout, "");
 }
 
 #[test]
 #[ignore = "needs age"]
 fn a_key_with_a_passphrase_needs_a_terminal() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     first.ok("git clean -fdxq; ssh-keygen -q -p -N passphrase -f ~/.ssh/id_ed25519");
     let program = env!("CARGO_BIN_EXE_commands");
     let detached = format!("setsid -w '{program}' --generated generated secrets shop");
     first
-        .refuses(&detached, 1)
+        .assert_refuses(&detached, 1)
         .assert_prints("needs its passphrase");
 }
 
 #[test]
 #[ignore = "needs age"]
 fn only_a_reader_at_a_workstation_generates_what_is_missing() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     first.ok(
         "cd secrets/shop; git rm -qr DATA_KEY.age provided/tls.d/hosts/current/cache-1; commit",
     );
@@ -77,7 +77,7 @@ fn only_a_reader_at_a_workstation_generates_what_is_missing() {
             .assert_prints("a reader (first)");
     }
     first
-        .refuses("CI=true xtask secrets rotate shop --on hosts --yes", 1)
+        .assert_refuses("CI=true xtask secrets rotate shop --on hosts --yes", 1)
         .assert_prints("on a workstation");
     first
         .ok("xtask secrets shop --on hosts --allow-danger; xtask check")
@@ -85,18 +85,18 @@ fn only_a_reader_at_a_workstation_generates_what_is_missing() {
         .assert_prints("new: DATA_KEY")
         .assert_prints("commit and push");
     first
-        .refuses("xtask rollout shop --yes", 1)
+        .assert_refuses("xtask rollout shop --yes", 1)
         .assert_prints("not committed");
     first.ok("echo '*.age' >>.gitignore");
     first
-        .refuses("xtask rollout shop --yes", 1)
+        .assert_refuses("xtask rollout shop --yes", 1)
         .assert_prints("git ignores secrets/shop/DATA_KEY.age");
 }
 
 #[test]
 #[ignore = "needs age"]
 fn readers_change_only_on_purpose() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     first.ok("ssh-keygen -q -t ecdsa -N '' -f ~/ecdsa");
     for (arguments, code, expected) in [
         ("add-reader shop other ~/ecdsa.pub", 2, "unsupported key"),
@@ -116,12 +116,12 @@ fn readers_change_only_on_purpose() {
         ("remove-reader shop first", 1, "no reader would be left"),
     ] {
         first
-            .refuses(&format!("xtask secrets {arguments}"), code)
+            .assert_refuses(&format!("xtask secrets {arguments}"), code)
             .assert_prints(expected);
     }
     first.ok("cat ~/ecdsa.pub >>secrets/shop/readers");
     first
-        .refuses("xtask secrets seal shop --yes", 1)
+        .assert_refuses("xtask secrets seal shop --yes", 1)
         .assert_prints("secrets/shop/readers:3: unsupported key");
 
     let other = first.non_reader();
@@ -130,7 +130,7 @@ fn readers_change_only_on_purpose() {
         "git checkout -q secrets; echo {line} >>secrets/shop/readers"
     ));
     first
-        .refuses("xtask check", 1)
+        .assert_refuses("xtask check", 1)
         .assert_prints("nobody has confirmed");
     // The list inside the encrypted key decides.
     first.ok(&format!("echo {line} >>secrets/shop/cluster-key.pub"));
@@ -140,53 +140,53 @@ fn readers_change_only_on_purpose() {
         "secrets remove-reader shop first",
     ] {
         first
-            .refuses(&format!("xtask {command}"), 1)
+            .assert_refuses(&format!("xtask {command}"), 1)
             .assert_prints(&format!("nobody has confirmed:\n  + {line}"));
     }
     first
-        .refuses("xtask secrets seal shop", 2)
+        .assert_refuses("xtask secrets seal shop", 2)
         .assert_prints("`--yes`");
     first.ok("xtask secrets seal shop --yes; commit");
     other.ok("git pull -q; xtask secrets shop --on hosts");
     first
-        .refuses("xtask secrets remove-reader shop first", 1)
+        .assert_refuses("xtask secrets remove-reader shop first", 1)
         .assert_prints("readers (other)");
 
     first.ok("sed -i \"1s/.*/$(age-keygen | age-keygen -y)/\" secrets/shop/cluster-key.pub");
     first
-        .refuses("xtask secrets shop", 1)
+        .assert_refuses("xtask secrets shop", 1)
         .assert_prints("does not belong");
 }
 
 #[test]
 #[ignore = "needs age"]
 fn all_damaged_files_are_named_at_once() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     first.ok(
         "sed -i 's/$/\\r/' $(find secrets -type f); xtask check; xtask secrets shop --on hosts",
     );
     first.ok("cd secrets/shop; cp MAIL_TOKEN.age DATA_KEY.age; truncate -s 400 CACHE_PASSWORD.age");
     for command in ["secrets shop", "secrets seal shop"] {
         first
-            .refuses(&format!("xtask {command}"), 1)
+            .assert_refuses(&format!("xtask {command}"), 1)
             .assert_prints("DATA_KEY.age is a copy of MAIL_TOKEN of shop")
             .assert_prints("CACHE_PASSWORD.age is truncated")
             .assert_prints("`git checkout COMMIT -- secrets/shop/DATA_KEY.age`");
     }
     first
-        .refuses("xtask check", 1)
+        .assert_refuses("xtask check", 1)
         .assert_prints("are the same file")
         .assert_prints("is truncated");
     first.ok("truncate -s 100 secrets/shop/cluster-key.age");
     first
-        .refuses("xtask secrets shop", 1)
+        .assert_refuses("xtask secrets shop", 1)
         .assert_prints("cluster-key.age is truncated");
 }
 
 #[test]
 #[ignore = "needs age"]
 fn a_branch_has_sealed_a_value_for_a_former_key() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     first.colleague();
     first.ok("git rm -q secrets/shop/MAIL_TOKEN.age; commit");
     let other = first.non_reader();
@@ -200,10 +200,10 @@ fn a_branch_has_sealed_a_value_for_a_former_key() {
         other.path("").display()
     ));
     first
-        .refuses("xtask check", 1)
+        .assert_refuses("xtask check", 1)
         .assert_prints("MAIL_TOKEN sealed for a former key");
     first
-        .refuses("xtask rollout shop", 1)
+        .assert_refuses("xtask rollout shop", 1)
         .assert_prints("MAIL_TOKEN.age is sealed for a former key")
         .assert_prints("`cargo xtask secrets seal shop`");
     first
@@ -227,9 +227,9 @@ fn a_value_is_one_line_from_standard_input() {
     ] {
         let script = format!("{input} | xtask secrets set shop {name}");
         clone
-            .refuses(&script, code)
+            .assert_refuses(&script, code)
             .assert_prints(expected)
-            .hides("hunter2");
+            .assert_not_printed("hunter2");
     }
     clone.ok("printf '\\357\\273\\277hunter2\\r\\n' | xtask secrets set shop MAIL_TOKEN");
     assert_eq!(clone.token(), "hunter2");
@@ -249,8 +249,8 @@ fn a_comment_after_a_value_gets_a_warning() {
             .write(super::STORE, &format!("MAIL_TOKEN={value}\n"));
         let output = clone
             .ok("xtask secrets shop --on hosts")
-            .hides("hunter")
-            .output;
+            .assert_not_printed("hunter")
+            .combined;
         assert_eq!(output.contains("line 1: the `#`"), has_comment, "{output}");
         assert_eq!(
             output.contains("line 1: the quotes"),
@@ -264,11 +264,11 @@ fn a_comment_after_a_value_gets_a_warning() {
 #[test]
 #[ignore = "needs age"]
 fn a_note_after_a_name_hides_no_key_from_remove_reader() {
-    let first = Laptop::first();
+    let first = Laptop::first_clone();
     first.colleague();
     first.ok("age-keygen -o ~/spare; echo \"$(age-keygen -y ~/spare) second (spare)\" >>secrets/shop/readers");
     first
-        .refuses("xtask secrets seal shop --yes", 1)
+        .assert_refuses("xtask secrets seal shop --yes", 1)
         .assert_prints("readers:4: a name has only");
     let open = "age -d -i ~/spare -o ~/out secrets/shop/cluster-key.age";
     first.ok("sed -i 's/(spare)/# spare/' secrets/shop/readers; xtask secrets seal shop --yes");

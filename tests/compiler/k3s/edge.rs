@@ -10,7 +10,7 @@ use super::objects::{Objects, container, group, list, name, text, texts};
 /// certificate that the runbook asks for.
 #[test]
 fn every_route_of_the_edge_ends_at_a_service() {
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         let mut sets = objects.templates().into_iter();
         assert!(
             sets.all(|(set, _)| name(set) != "nginx"),
@@ -30,7 +30,7 @@ fn every_route_of_the_edge_ends_at_a_service() {
             assert!(rows.any(|line| line == row), "{row}");
         }
         // The destinations of the edge accept its connections at that port, and no others.
-        let admits = objects.of("NetworkPolicy").into_iter();
+        let admits = objects.of_kind("NetworkPolicy").into_iter();
         let admits: BTreeSet<(&str, &str)> = admits
             .flat_map(|policy| {
                 let rules = list(&policy["spec"]["ingress"]).iter();
@@ -60,7 +60,7 @@ fn every_route_of_the_edge_ends_at_a_service() {
 fn routes(objects: &Objects) -> BTreeMap<(&str, &str), (&str, &str)> {
     let runbook = objects.file("book/k3s/planned.md");
     let mut routes = BTreeMap::new();
-    let ingresses = objects.of("Ingress").into_iter();
+    let ingresses = objects.of_kind("Ingress").into_iter();
     for ingress in ingresses.filter(|candidate| !name(candidate).ends_with(".plain")) {
         let spec = &ingress["spec"];
         assert_eq!(spec["ingressClassName"], "traefik");
@@ -80,7 +80,7 @@ fn routes(objects: &Objects) -> BTreeMap<(&str, &str), (&str, &str)> {
                 let mut ports = list(&service["ports"]).iter();
                 assert!(ports.any(|known| known["name"] == port), "{backend}");
                 let space = &ingress["metadata"]["namespace"];
-                let templates = objects.selected(space, &service["selector"]);
+                let templates = objects.selected_templates(space, &service["selector"]);
                 let groups: BTreeSet<&str> = templates.into_iter().map(group).collect();
                 assert_eq!(groups.len(), 1, "{backend} leads to one group");
                 let group = text(&service["selector"]["app.kubernetes.io/name"]);
@@ -99,7 +99,7 @@ fn routes(objects: &Objects) -> BTreeMap<(&str, &str), (&str, &str)> {
 
 /// Settings of the edge without a schema in Kubernetes. Traefik 3.6 and its chart 39 support each of them, as a path and a
 /// type.
-const SETTINGS_OF_THE_EDGE: &[(&str, &str)] = &[
+const EDGE_SETTINGS: &[(&str, &str)] = &[
     ("HelmChartConfig.spec.valuesContent", "text"),
     ("Middleware.spec.headers.customRequestHeaders.*", "text"),
     ("Middleware.spec.headers.stsSeconds", "number"),
@@ -135,18 +135,18 @@ const SETTINGS_OF_THE_EDGE: &[(&str, &str)] = &[
 ];
 
 /// Options of its command line.
-const OPTIONS_OF_THE_EDGE: &[&str] = &[
+const EDGE_OPTIONS: &[&str] = &[
     "--entryPoints.websecure.transport.lifeCycle.graceTimeOut",
     "--entryPoints.websecure.transport.respondingTimeouts.readTimeout",
 ];
 
 #[test]
 fn the_edge_gets_only_settings_that_it_knows() {
-    let known: BTreeSet<(String, &str)> = SETTINGS_OF_THE_EDGE
+    let known: BTreeSet<(String, &str)> = EDGE_SETTINGS
         .iter()
         .map(|(path, kind)| ((*path).to_owned(), *kind))
         .collect();
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         let settings = settings(objects);
         let unknown: Vec<_> = settings.difference(&known).collect();
         assert!(unknown.is_empty(), "{unknown:?}");
@@ -156,14 +156,20 @@ fn the_edge_gets_only_settings_that_it_knows() {
 
 /// The paths and types of the settings of the edge. Names of other objects in them must exist.
 fn settings(objects: &Objects) -> BTreeSet<(String, &'static str)> {
-    let servers = objects.servers();
-    let mut servers = servers.keys().map(|server| applied(objects, server));
-    let told = servers.next().expect("a server");
-    assert!(servers.all(|other| other == told), "servers are alike");
+    let servers = objects.server_configs();
+    let mut servers = servers
+        .keys()
+        .map(|server| auto_applied_objects(objects, server));
+    let first_server = servers.next().expect("a server");
+    assert!(
+        servers.all(|other| other == first_server),
+        "servers are alike"
+    );
     let mut settings = BTreeSet::new();
     let mut given = BTreeSet::new();
-    let own = ["Middleware", "ServersTransport", "TLSOption"].map(|kind| objects.of(kind));
-    for object in told.iter().chain(own.concat()) {
+    let traefik_objects =
+        ["Middleware", "ServersTransport", "TLSOption"].map(|kind| objects.of_kind(kind));
+    for object in first_server.iter().chain(traefik_objects.concat()) {
         let kind = text(&object["kind"]);
         leaves(&format!("{kind}.spec"), &object["spec"], &mut settings);
         match kind {
@@ -173,7 +179,7 @@ fn settings(objects: &Objects) -> BTreeSet<(String, &'static str)> {
                 leaves("values", &values, &mut settings);
                 for argument in texts(&values["additionalArguments"]) {
                     let (option, _) = argument.split_once('=').expect("an option with a value");
-                    assert!(OPTIONS_OF_THE_EDGE.contains(&option), "{argument}");
+                    assert!(EDGE_OPTIONS.contains(&option), "{argument}");
                 }
             }
             "Middleware" => {
@@ -188,7 +194,7 @@ fn settings(objects: &Objects) -> BTreeSet<(String, &'static str)> {
             other => panic!("nobody knows a {other}"),
         }
     }
-    for ingress in objects.of("Ingress") {
+    for ingress in objects.of_kind("Ingress") {
         let notes = &ingress["metadata"]["annotations"];
         let used = text(&notes["traefik.ingress.kubernetes.io/router.middlewares"]);
         let used: BTreeSet<String> = used.split(',').map(str::to_owned).collect();
@@ -217,7 +223,7 @@ fn leaves(path: &str, node: &Json, found: &mut BTreeSet<(String, &'static str)>)
 }
 
 /// The objects that a server applies automatically when it starts.
-fn applied(objects: &Objects, server: &str) -> Vec<Json> {
+fn auto_applied_objects(objects: &Objects, server: &str) -> Vec<Json> {
     let folder = format!(
         "{}/k3s/bootstrap/{server}/var/lib/rancher/k3s/server/manifests/",
         objects.cluster

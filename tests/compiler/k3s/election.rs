@@ -11,9 +11,9 @@ use crate::compiled::compiled;
 
 const GROUP: &str = "pg";
 /// The placeholder for the cluster's namespace in the tables below.
-const SPACE: &str = "SPACE";
+const NAMESPACE_PLACEHOLDER: &str = "SPACE";
 /// The placeholder for Patroni's scope in the tables below.
-const SCOPE: &str = "SCOPE";
+const SCOPE_PLACEHOLDER: &str = "SCOPE";
 
 /// Patroni's name for the database cluster, its scope.
 fn scope(objects: &Objects) -> String {
@@ -23,30 +23,45 @@ fn scope(objects: &Objects) -> String {
 /// Every call of `patroni/dcs/kubernetes.py` of 3.2.0 that an election needs, recorded with an API that refuses all others: the
 /// namespace, the verb, the kind, and the name if there is one. Two calls are refused on purpose, and the election still works:
 /// Patroni would create the Service of `-config`, which exists, and `patronictl remove` deletes data that has to stay.
-const CALLS: &[(&str, &str, &str, Option<&str>)] = &[
-    (SPACE, "list", "pods", None),
-    (SPACE, "watch", "pods", None),
-    (SPACE, "patch", "pods", Some("pg-1")),
-    (SPACE, "patch", "pods", Some("pg-3")),
-    (SPACE, "list", "endpoints", None),
-    (SPACE, "watch", "endpoints", None),
-    (SPACE, "create", "endpoints", None),
-    (SPACE, "get", "endpoints", Some("SCOPE")),
-    (SPACE, "patch", "endpoints", Some("SCOPE")),
-    (SPACE, "patch", "endpoints", Some("SCOPE-config")),
-    (SPACE, "patch", "endpoints", Some("SCOPE-failover")),
-    (SPACE, "patch", "endpoints", Some("SCOPE-sync")),
+const REQUIRED_CALLS: &[(&str, &str, &str, Option<&str>)] = &[
+    (NAMESPACE_PLACEHOLDER, "list", "pods", None),
+    (NAMESPACE_PLACEHOLDER, "watch", "pods", None),
+    (NAMESPACE_PLACEHOLDER, "patch", "pods", Some("pg-1")),
+    (NAMESPACE_PLACEHOLDER, "patch", "pods", Some("pg-3")),
+    (NAMESPACE_PLACEHOLDER, "list", "endpoints", None),
+    (NAMESPACE_PLACEHOLDER, "watch", "endpoints", None),
+    (NAMESPACE_PLACEHOLDER, "create", "endpoints", None),
+    (NAMESPACE_PLACEHOLDER, "get", "endpoints", Some("SCOPE")),
+    (NAMESPACE_PLACEHOLDER, "patch", "endpoints", Some("SCOPE")),
+    (
+        NAMESPACE_PLACEHOLDER,
+        "patch",
+        "endpoints",
+        Some("SCOPE-config"),
+    ),
+    (
+        NAMESPACE_PLACEHOLDER,
+        "patch",
+        "endpoints",
+        Some("SCOPE-failover"),
+    ),
+    (
+        NAMESPACE_PLACEHOLDER,
+        "patch",
+        "endpoints",
+        Some("SCOPE-sync"),
+    ),
     ("default", "get", "endpoints", Some("kubernetes")),
 ];
 
 /// Permissions that an election does not need.
-const REFUSED: &[(&str, &str, &str, Option<&str>)] = &[
-    (SPACE, "patch", "pods", Some("redis-1")),
-    (SPACE, "delete", "pods", Some("pg-1")),
-    (SPACE, "create", "pods", None),
-    (SPACE, "patch", "endpoints", Some("gateway")),
-    (SPACE, "get", "secrets", Some("variables")),
-    (SPACE, "create", "services", None),
+const UNNEEDED_PERMISSIONS: &[(&str, &str, &str, Option<&str>)] = &[
+    (NAMESPACE_PLACEHOLDER, "patch", "pods", Some("redis-1")),
+    (NAMESPACE_PLACEHOLDER, "delete", "pods", Some("pg-1")),
+    (NAMESPACE_PLACEHOLDER, "create", "pods", None),
+    (NAMESPACE_PLACEHOLDER, "patch", "endpoints", Some("gateway")),
+    (NAMESPACE_PLACEHOLDER, "get", "secrets", Some("variables")),
+    (NAMESPACE_PLACEHOLDER, "create", "services", None),
     ("default", "list", "endpoints", None),
     ("default", "get", "endpoints", Some("other")),
 ];
@@ -61,12 +76,12 @@ impl Objects {
     }
 
     /// Whether the account of the group may do this.
-    fn may(&self, space: &str, verb: &str, kind: &str, named: Option<&str>) -> bool {
+    fn is_permitted(&self, space: &str, verb: &str, kind: &str, named: Option<&str>) -> bool {
         let namespace = self.namespace();
-        let space = space.replace(SPACE, &namespace);
-        let named = named.map(|named| named.replace(SCOPE, &scope(self)));
+        let space = space.replace(NAMESPACE_PLACEHOLDER, &namespace);
+        let named = named.map(|named| named.replace(SCOPE_PLACEHOLDER, &scope(self)));
         let named = named.as_deref();
-        let bound = self.of("RoleBinding").into_iter().filter(|binding| {
+        let bound = self.of_kind("RoleBinding").into_iter().filter(|binding| {
             binding["metadata"]["namespace"] == space.as_str()
                 && list(&binding["subjects"]).iter().any(|subject| {
                     subject["kind"] == "ServiceAccount"
@@ -93,10 +108,10 @@ impl Objects {
 
 #[test]
 fn patroni_may_do_what_it_does_and_no_more() {
-    for objects in Objects::everywhere() {
-        for (calls, expected) in [(CALLS, true), (REFUSED, false)] {
+    for objects in Objects::of_all_clusters() {
+        for (calls, expected) in [(REQUIRED_CALLS, true), (UNNEEDED_PERMISSIONS, false)] {
             for (space, verb, kind, named) in calls {
-                let may = objects.may(space, verb, kind, *named);
+                let may = objects.is_permitted(space, verb, kind, *named);
                 assert_eq!(may, expected, "{verb} {kind} {named:?} of {space}");
             }
         }
@@ -113,22 +128,22 @@ fn patroni_may_do_what_it_does_and_no_more() {
 
 #[test]
 fn patroni_finds_its_members_and_writes_where_services_look() {
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         let (scope, space) = (scope(objects), objects.namespace());
         let configuration = objects.configuration();
         assert_eq!(configuration["scope"], scope);
         assert!(configuration.get("etcd3").is_none());
-        let told = &configuration["kubernetes"];
-        assert_eq!(told["namespace"], space);
+        let kubernetes_settings = &configuration["kubernetes"];
+        assert_eq!(kubernetes_settings["namespace"], space);
         // A namespace outside of the section would replace the one inside it.
         assert!(configuration.get("namespace").is_none());
-        assert_eq!(told["use_endpoints"], true);
+        assert_eq!(kubernetes_settings["use_endpoints"], true);
         // Patroni selects pods by its labels and its scope, and finds its own pod by name.
-        let mut wanted = labels(&told["labels"]);
-        let label = text(&told["scope_label"]);
+        let mut wanted = labels(&kubernetes_settings["labels"]);
+        let label = text(&kubernetes_settings["scope_label"]);
         wanted.insert(label.to_owned(), scope.clone());
         let wanted = serde_json::to_value(wanted).expect("a map");
-        let [template] = objects.selected(&space.into(), &wanted)[..] else {
+        let [template] = objects.selected_templates(&space.into(), &wanted)[..] else {
             panic!("other pods are taken for members");
         };
         assert_eq!(template["spec"]["serviceAccountName"], GROUP);
@@ -144,7 +159,7 @@ fn patroni_finds_its_members_and_writes_where_services_look() {
         let [port] = list(&primary["ports"]) else {
             panic!("one port");
         };
-        let [written] = list(&told["ports"]) else {
+        let [written] = list(&kubernetes_settings["ports"]) else {
             panic!("one port");
         };
         assert_eq!(port["name"], written["name"]);
@@ -152,16 +167,23 @@ fn patroni_finds_its_members_and_writes_where_services_look() {
         assert_eq!(port["targetPort"], written["port"]);
         // Patroni sets this label on replicas.
         let selector = &objects.named("Service", "pg-replica")["spec"]["selector"];
-        let role = text(&told["role_label"]);
-        assert_eq!(selector[role], told["follower_label_value"]);
-        assert_ne!(told["follower_label_value"], told["leader_label_value"]);
+        let role = text(&kubernetes_settings["role_label"]);
+        assert_eq!(selector[role], kubernetes_settings["follower_label_value"]);
+        assert_ne!(
+            kubernetes_settings["follower_label_value"],
+            kubernetes_settings["leader_label_value"]
+        );
     }
 }
 
 #[test]
 fn clients_are_led_to_roles_without_a_balancer() {
-    for objects in Objects::everywhere() {
-        let sets: BTreeSet<&str> = objects.of("StatefulSet").into_iter().map(name).collect();
+    for objects in Objects::of_all_clusters() {
+        let sets: BTreeSet<&str> = objects
+            .of_kind("StatefulSet")
+            .into_iter()
+            .map(name)
+            .collect();
         for left in ["consul", "etcd", "haproxy"] {
             assert!(!sets.contains(left), "{left} is left to the platform");
         }
@@ -180,7 +202,7 @@ fn clients_are_led_to_roles_without_a_balancer() {
 
 #[test]
 fn the_way_to_the_api_is_open_to_members_of_an_election_only() {
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         let open = |policy: &Json| {
             let rules = list(&policy["spec"]["egress"]).iter();
             let servers: BTreeSet<String> = rules
@@ -190,9 +212,9 @@ fn the_way_to_the_api_is_open_to_members_of_an_election_only() {
                 .collect();
             (!servers.is_empty()).then_some(servers)
         };
-        let policies = objects.of("NetworkPolicy").into_iter();
+        let policies = objects.of_kind("NetworkPolicy").into_iter();
         let groups = policies.filter_map(|policy| Some((name(policy), open(policy)?)));
-        let servers = objects.servers();
+        let servers = objects.server_configs();
         let addresses = servers.values().map(|of| text(&of["advertise-address"]));
         let expected: BTreeSet<String> = addresses.map(|ip| format!("{ip}/32")).collect();
         assert_eq!(groups.collect::<Vec<_>>(), [(GROUP, expected)]);
@@ -202,7 +224,7 @@ fn the_way_to_the_api_is_open_to_members_of_an_election_only() {
 /// The liveness probe checks Patroni's own loop, and the readiness probe checks the database.
 #[test]
 fn patroni_is_asked_over_http() {
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         let set = objects.named("StatefulSet", GROUP);
         let container = container(&set["spec"]["template"]);
         let path = |probe: &str| &container[probe]["httpGet"]["path"];

@@ -34,7 +34,7 @@ fn only_members_without_data_leave_their_hosts() {
 
 #[test]
 fn the_folder_says_how_its_platform_is_brought_up() {
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         for language in ["", ".zh"] {
             let start = format!("book/k3s/planned{language}.md");
             let folder = objects.file(&format!("k3s/README{language}.md"));
@@ -73,8 +73,8 @@ fn servers_of_kubernetes_have_the_same_settings() {
         }
         server
     };
-    for objects in Objects::everywhere() {
-        let servers = objects.servers();
+    for objects in Objects::of_all_clusters() {
+        let servers = objects.server_configs();
         assert_eq!(servers.len(), 3, "a majority is left when one is lost");
         let begins = |server: &&Json| server["cluster-init"] == true;
         let (first, others): (Vec<&Json>, Vec<&Json>) = servers.values().partition(begins);
@@ -94,7 +94,7 @@ fn servers_of_kubernetes_have_the_same_settings() {
         }
     }
     // It also contains the virtual address.
-    let names = texts(&Objects::of_system().servers()["node-1"]["tls-san"]);
+    let names = texts(&Objects::of_system().server_configs()["node-1"]["tls-san"]);
     assert_eq!(names, ["10.0.0.11", "10.0.0.12", "10.0.0.13", "10.0.1.100"]);
 }
 

@@ -4,7 +4,7 @@ use super::objects::Objects;
 use crate::doubles::{folder, shell};
 
 /// Knows a pod on node-3, in the phase of the test.
-const KUBECTL: &str = r#"#!/bin/sh
+const MOCK_KUBECTL: &str = r#"#!/bin/sh
 case "$*" in
 *.status.phase*) echo "$PHASE" ;;
 *.spec.nodeName*) echo node-3 ;;
@@ -13,17 +13,17 @@ esac
 "#;
 
 /// Ten seconds pass between two looks at the clock.
-const DATE: &str = r#"#!/bin/sh
+const MOCK_DATE: &str = r#"#!/bin/sh
 echo look >>looks
 echo "$(($(wc -l <looks) * 10))"
 "#;
 
 /// Whether a member stops whose pod stays in this phase, and what the script says.
-fn stopped(phase: &str) -> (bool, String) {
+fn stop_member(phase: &str) -> (bool, String) {
     let objects = Objects::of_system();
     let folder = folder(&[
-        ("kubectl", KUBECTL),
-        ("date", DATE),
+        ("kubectl", MOCK_KUBECTL),
+        ("date", MOCK_DATE),
         ("sleep", "#!/bin/sh\n"),
         ("member.sh", objects.file("k3s/member.sh")),
     ]);
@@ -37,8 +37,8 @@ fn stopped(phase: &str) -> (bool, String) {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_stop_does_not_wait_for_ever_for_a_lost_host() {
-    assert_eq!(stopped("Failed"), (true, String::new()));
-    let (stopped, output) = stopped("Running");
+    assert_eq!(stop_member("Failed"), (true, String::new()));
+    let (stopped, output) = stop_member("Running");
     assert!(!stopped);
     for expected in [
         "node-3 does not say that pg-3 has ended",
@@ -49,7 +49,7 @@ fn a_stop_does_not_wait_for_ever_for_a_lost_host() {
 }
 
 /// Knows a task, its runs as the test says, and writes down what it is told.
-const TASKS: &str = r#"#!/bin/sh
+const MOCK_TASK_KUBECTL: &str = r#"#!/bin/sh
 echo "$*" >>told
 case "$*" in
 *.status.active*) echo "$ACTIVE" ;;
@@ -60,10 +60,10 @@ esac
 "#;
 
 /// Whether a run of a task succeeds that ends in this state while these runs are active, and what Kubernetes was told.
-fn ran(state: &str, active: &str) -> (bool, String) {
+fn run_task(state: &str, active: &str) -> (bool, String) {
     let objects = Objects::of_system();
     let folder = folder(&[
-        ("kubectl", TASKS),
+        ("kubectl", MOCK_TASK_KUBECTL),
         ("sleep", "#!/bin/sh\n"),
         ("member.sh", objects.file("k3s/member.sh")),
     ]);
@@ -81,12 +81,12 @@ fn ran(state: &str, active: &str) -> (bool, String) {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn no_scheduled_run_begins_beside_one_by_hand() {
-    let (is_good, commands) = ran("Complete", "");
+    let (is_good, commands) = run_task("Complete", "");
     assert!(is_good, "{commands}");
     let list = r#"patch cronjob/report --subresource=status --type=merge -p {"status":{"active":[{"apiVersion":"batch/v1","kind":"Job","namespace":"lurus-whole","name":"report-"#;
     assert!(commands.contains(list), "{commands}");
     assert!(commands.contains(r#","uid":"42"}]}}"#), "{commands}");
-    assert!(!ran("Failed", "").0);
-    let (is_good, commands) = ran("Complete", "report-29000000");
+    assert!(!run_task("Failed", "").0);
+    let (is_good, commands) = run_task("Complete", "report-29000000");
     assert!(!is_good && !commands.contains("create"), "{commands}");
 }

@@ -11,15 +11,15 @@ use super::{NODES, empty_cluster};
 /// Members on a host's own network are reached at the address of the host, and only the host can restrict access.
 #[test]
 fn what_belongs_to_hosts_is_scraped_there() {
-    for objects in Objects::everywhere() {
-        let [exporter] = objects.of("DaemonSet")[..] else {
+    for objects in Objects::of_all_clusters() {
+        let [exporter] = objects.of_kind("DaemonSet")[..] else {
             panic!("one group belongs to hosts");
         };
         assert_eq!(name(exporter), "node-exporter");
-        let mut policies = objects.of("NetworkPolicy").into_iter();
+        let mut policies = objects.of_kind("NetworkPolicy").into_iter();
         assert!(policies.all(|policy| name(policy) != "node-exporter"));
         let hosts = scraped_hosts(objects);
-        let filters = objects.of_hosts("etc/nftables.conf");
+        let filters = objects.host_files("etc/nftables.conf");
         assert!(hosts.keys().eq(filters.keys()), "every host is watched");
         let egress = &objects.named("NetworkPolicy", "prometheus")["spec"]["egress"];
         let mut egress = list(egress).iter();
@@ -44,7 +44,7 @@ fn what_belongs_to_hosts_is_scraped_there() {
     for (host, address) in scraped_hosts(objects) {
         let from = "ip saddr { 10.0.1.11, 10.0.1.12, 10.0.1.13 }";
         let rule = format!("{from} ip daddr {address} tcp dport {{ 9100 }} accept");
-        assert!(objects.of_hosts("etc/nftables.conf")[host.as_str()].contains(&rule));
+        assert!(objects.host_files("etc/nftables.conf")[host.as_str()].contains(&rule));
     }
 }
 
@@ -84,10 +84,10 @@ fn a_prometheus_beside_the_cluster_finds_all_metrics() {
     cluster.add(NodeExporter::new("node-exporter").on(NODES));
     let objects = Objects::of_cluster(&cluster);
     let mut scraped = BTreeMap::new();
-    for monitor in objects.of("PodMonitor") {
+    for monitor in objects.of_kind("PodMonitor") {
         let space = &monitor["metadata"]["namespace"];
         let selector = &monitor["spec"]["selector"]["matchLabels"];
-        let [template] = objects.selected(space, selector)[..] else {
+        let [template] = objects.selected_templates(space, selector)[..] else {
             panic!("{} finds one group", name(monitor));
         };
         let policy = objects.by_name("NetworkPolicy").remove(group(template));
@@ -131,6 +131,6 @@ fn a_prometheus_beside_the_cluster_finds_all_metrics() {
         scraped["node-exporter"],
         [("node-exporter-$1".into(), None)]
     );
-    let filter = objects.of_hosts("etc/nftables.conf")["node-1"];
+    let filter = objects.host_files("etc/nftables.conf")["node-1"];
     assert!(filter.contains("tcp dport { 9100 } accept"), "{filter}");
 }

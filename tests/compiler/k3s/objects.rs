@@ -38,7 +38,7 @@ impl Objects {
     }
 
     /// The objects of both.
-    pub(crate) fn everywhere() -> impl Iterator<Item = &'static Self> {
+    pub(crate) fn of_all_clusters() -> impl Iterator<Item = &'static Self> {
         [Self::of_system()].into_iter().chain(Self::of_repository())
     }
 
@@ -80,7 +80,7 @@ impl Objects {
     }
 
     /// The files at this path that hosts need before they start, by host.
-    pub(crate) fn of_hosts<'a>(&'a self, path: &str) -> BTreeMap<&'a str, &'a str> {
+    pub(crate) fn host_files<'a>(&'a self, path: &str) -> BTreeMap<&'a str, &'a str> {
         let folder = format!("{}/k3s/bootstrap/", self.cluster);
         let files = self.compiled.tree.iter();
         files
@@ -92,8 +92,8 @@ impl Objects {
     }
 
     /// The configuration of K3S on each server.
-    pub(crate) fn servers(&self) -> BTreeMap<&str, Json> {
-        let all = self.of_hosts("etc/rancher/k3s/config.yaml").into_iter();
+    pub(crate) fn server_configs(&self) -> BTreeMap<&str, Json> {
+        let all = self.host_files("etc/rancher/k3s/config.yaml").into_iter();
         let read = all.map(|(host, text)| (host, serde_yaml::from_str(text).expect("YAML")));
         // Only servers have an address for other nodes.
         read.filter(|(_, config): &(_, Json)| config["advertise-address"].is_string())
@@ -105,7 +105,7 @@ impl Objects {
         found.unwrap_or_else(|| panic!("no {kind} of {} is called {wanted}", self.cluster))
     }
 
-    pub(crate) fn of(&self, kind: &str) -> Vec<&Json> {
+    pub(crate) fn of_kind(&self, kind: &str) -> Vec<&Json> {
         let found: Vec<&Json> = self
             .all
             .iter()
@@ -117,7 +117,7 @@ impl Objects {
 
     /// The objects of a kind by their names.
     pub(crate) fn by_name(&self, kind: &str) -> BTreeMap<&str, &Json> {
-        let all = self.of(kind).into_iter();
+        let all = self.of_kind(kind).into_iter();
         all.map(|object| (name(object), object)).collect()
     }
 
@@ -130,7 +130,7 @@ impl Objects {
     }
 
     /// The templates in a namespace that match a selector.
-    pub(crate) fn selected(&self, namespace: &Json, selector: &Json) -> Vec<&Json> {
+    pub(crate) fn selected_templates(&self, namespace: &Json, selector: &Json) -> Vec<&Json> {
         let wanted = labels(selector);
         let all = self.templates().into_iter();
         all.filter(|(set, _)| &set["metadata"]["namespace"] == namespace)

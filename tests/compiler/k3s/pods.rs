@@ -12,7 +12,7 @@ use crate::rules::site::{NODES, empty};
 /// A pod that waits for its peers gets no client requests, and is not restarted.
 #[test]
 fn only_stuck_members_are_restarted() {
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         for (set, template) in objects.templates() {
             let container = container(template);
             let seconds = |probe: &str| {
@@ -56,7 +56,7 @@ fn liveness_does_not_depend_on_other_members() {
 /// The requirements for each pod at the level `restricted` of the namespace.
 #[test]
 fn no_pod_may_do_more_than_the_namespace_lets_it() {
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         let spaces = objects.by_name("Namespace");
         let level = |of: &str| {
             let labels = &spaces[of]["metadata"]["labels"];
@@ -68,7 +68,7 @@ fn no_pod_may_do_more_than_the_namespace_lets_it() {
         for (set, template) in objects.templates() {
             let (pod, container) = (&template["spec"], container(template));
             let asks = pod["automountServiceAccountToken"] == true;
-            let mut bindings = objects.of("RoleBinding").into_iter();
+            let mut bindings = objects.of_kind("RoleBinding").into_iter();
             let bound = bindings.any(|binding| binding["subjects"][0]["name"] == name(set));
             assert_eq!(asks, bound, "{} asks Kubernetes", name(set));
             assert_eq!(pod["securityContext"]["runAsNonRoot"], true);
@@ -112,7 +112,7 @@ fn no_pod_may_do_more_than_the_namespace_lets_it() {
 
 #[test]
 fn what_pods_mount_and_refer_to_is_there() {
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         let maps = objects.by_name("ConfigMap");
         for (set, template) in objects.templates() {
             let volumes = list(&template["spec"]["volumes"]);
@@ -163,7 +163,7 @@ fn what_pods_mount_and_refer_to_is_there() {
 fn a_group_whose_first_member_differs_is_one_group() {
     let objects = Objects::of_system();
     let of_led = |kind: &str| {
-        let all = objects.of(kind).into_iter();
+        let all = objects.of_kind(kind).into_iter();
         let own = all.filter(|object| name(object).starts_with("led"));
         own.collect::<Vec<&Json>>()
     };
@@ -191,7 +191,11 @@ fn a_group_whose_first_member_differs_is_one_group() {
     assert_eq!(others["spec"]["replicas"], 2);
     assert_eq!(others["spec"]["ordinals"]["start"], 2);
     let namespace = &budget["metadata"]["namespace"];
-    let found = |selector: &Json| objects.selected(namespace, &selector["matchLabels"]).len();
+    let found = |selector: &Json| {
+        objects
+            .selected_templates(namespace, &selector["matchLabels"])
+            .len()
+    };
     // One budget is for both, and nobody takes the other's pods.
     assert_eq!(found(&budget["spec"]["selector"]), 2);
     for set in [first, others] {
@@ -202,7 +206,7 @@ fn a_group_whose_first_member_differs_is_one_group() {
 /// A secret can only be referred to by its name.
 #[test]
 fn every_secret_is_a_reference() {
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         assert!(objects.all.iter().all(|object| object["kind"] != "Secret"));
         let mut referred = 0;
         for (_, template) in objects.templates() {

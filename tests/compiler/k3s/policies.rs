@@ -9,7 +9,7 @@ use super::objects::{Objects, group, list, name, text, texts};
 /// Only pods with the address of a Service or of a pod may connect to it.
 #[test]
 fn network_policies_let_in_every_client_that_has_the_address() {
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         let policies = objects.by_name("NetworkPolicy");
         let nothing = policies["nothing-is-allowed"];
         assert_eq!(nothing["spec"]["podSelector"], serde_json::json!({}));
@@ -37,7 +37,7 @@ fn network_policies_let_in_every_client_that_has_the_address() {
                     texts.push('\n');
                 }
             }
-            for service in objects.of("Service") {
+            for service in objects.of_kind("Service") {
                 let address = format!(
                     "{}.{}.svc.cluster.local:",
                     name(service),

@@ -8,7 +8,7 @@ use super::{NODES, empty_cluster, errors};
 use crate::compiled::{compiled, read};
 
 /// Two services that answer HTTP.
-fn served() -> (Cluster, EndpointRef, EndpointRef) {
+fn with_http_services() -> (Cluster, EndpointRef, EndpointRef) {
     let mut cluster = empty_cluster();
     let service = |name: &'static str, port: u16| {
         Service::new(name, ImageRef::new("gateway"))
@@ -37,7 +37,7 @@ fn file(cluster: &Cluster, path: &str) -> String {
 /// All objects of an edge: an Ingress for each name, and its Middlewares.
 #[test]
 fn names_become_ingresses() {
-    let (mut cluster, api, chat) = served();
+    let (mut cluster, api, chat) = with_http_services();
     cluster.add(
         edge()
             .serves(VirtualHost::new("api.lurus.cn").route("/", api.clone()))
@@ -54,7 +54,7 @@ fn names_become_ingresses() {
 
 #[test]
 fn an_edge_that_is_kept_is_not_done_twice() {
-    let (mut cluster, api, _) = served();
+    let (mut cluster, api, _) = with_http_services();
     let nginx = cluster.add(edge().serves(VirtualHost::new("api.lurus.cn").route("/", api)));
     cluster.keep(&nginx, "k3s");
     assert!(compiled(&cluster).plans["k3s"].edges.is_empty());
@@ -79,7 +79,7 @@ fn routes(cluster: &Cluster) -> Vec<String> {
 /// Proxies that only forward requests are skipped, and each request still reaches the destination behind them.
 #[test]
 fn the_edge_leads_to_what_stands_behind_a_balancer() {
-    let (mut cluster, api, chat) = served();
+    let (mut cluster, api, chat) = with_http_services();
     let caddy = cluster.add(
         Caddy::new("caddy")
             .on(NODES)
@@ -100,7 +100,7 @@ fn the_edge_leads_to_what_stands_behind_a_balancer() {
 
 #[test]
 fn a_proxy_without_a_route_for_every_request_is_refused() {
-    let (mut cluster, api, chat) = served();
+    let (mut cluster, api, chat) = with_http_services();
     let caddy = Caddy::new("caddy").on(NODES);
     let caddy = cluster.add(caddy.with(Route::new("/v1/chat", chat)));
     let host = VirtualHost::new("ai.lurus.cn").route("/v1/", caddy.http());
@@ -112,7 +112,7 @@ fn a_proxy_without_a_route_for_every_request_is_refused() {
 /// Requests without a shorter matching route get 404, as they would behind the balancer.
 #[test]
 fn requests_that_a_balancer_refuses_need_no_route() {
-    let (mut cluster, _, chat) = served();
+    let (mut cluster, _, chat) = with_http_services();
     let caddy = Caddy::new("caddy").on(NODES);
     let caddy = cluster.add(caddy.with(Route::new("/v1/chat", chat)));
     cluster.add(edge().serves(VirtualHost::new("ai.lurus.cn").route("/", caddy.http())));
@@ -122,7 +122,7 @@ fn requests_that_a_balancer_refuses_need_no_route() {
 /// An edge behind a CDN that only the CDN may reach, with a sticky route, a gRPC route and a redirect.
 #[test]
 fn the_controller_gets_the_options_of_an_edge() {
-    let (mut cluster, api, _) = served();
+    let (mut cluster, api, _) = with_http_services();
     let calls = Service::new("calls", ImageRef::new("gateway")).on(NODES);
     let calls = cluster.add(calls.user(10001).port("grpc", 50051));
     let host = VirtualHost::new("api.lurus.cn")
@@ -150,7 +150,7 @@ fn the_controller_gets_the_options_of_an_edge() {
 #[test]
 fn what_the_controller_cannot_do_is_refused() {
     let refused = |nginx: fn(EndpointRef) -> Nginx| {
-        let (mut cluster, api, _) = served();
+        let (mut cluster, api, _) = with_http_services();
         cluster.add(nginx(api));
         errors(&cluster)
     };

@@ -6,7 +6,7 @@ use super::objects::{Objects, container, group, list, name, port_names, text};
 
 #[test]
 fn names_are_given_once() {
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         let mut seen = BTreeSet::new();
         for object in &objects.all {
             let kind = text(&object["kind"]);
@@ -29,13 +29,13 @@ fn names_are_given_once() {
 
 #[test]
 fn each_service_leads_to_ports_of_pods() {
-    for objects in Objects::everywhere() {
-        for service in objects.of("Service") {
+    for objects in Objects::of_all_clusters() {
+        for service in objects.of_kind("Service") {
             if service["spec"].get("selector").is_none() {
                 // The member with the election's lock writes the destination itself.
                 continue;
             }
-            let found = objects.selected(
+            let found = objects.selected_templates(
                 &service["metadata"]["namespace"],
                 &service["spec"]["selector"],
             );
@@ -55,14 +55,18 @@ fn each_service_leads_to_ports_of_pods() {
 
 #[test]
 fn each_set_has_its_service_account_and_probes() {
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         let services = objects.by_name("Service");
-        let accounts: BTreeSet<&str> = objects.of("ServiceAccount").into_iter().map(name).collect();
-        for set in objects.of("StatefulSet") {
+        let accounts: BTreeSet<&str> = objects
+            .of_kind("ServiceAccount")
+            .into_iter()
+            .map(name)
+            .collect();
+        for set in objects.of_kind("StatefulSet") {
             let headless = services[text(&set["spec"]["serviceName"])];
             assert_eq!(headless["spec"]["clusterIP"], "None");
             // If the first member has other settings, it has its own Deployment.
-            let mut others = objects.of("Deployment").into_iter();
+            let mut others = objects.of_kind("Deployment").into_iter();
             let first = match others.any(|other| group(&other["spec"]["template"]) == name(set)) {
                 true => 2,
                 false => 1,
@@ -76,8 +80,8 @@ fn each_set_has_its_service_account_and_probes() {
             assert!(accounts.contains(text(&spec["serviceAccountName"])));
             let probes = ["startupProbe", "livenessProbe", "readinessProbe"];
             for probe in probes.map(|probe| &container(template)[probe]) {
-                for asked in [&probe["httpGet"]["port"], &probe["tcpSocket"]["port"]] {
-                    if let Some(port) = asked.as_str() {
+                for probe_port in [&probe["httpGet"]["port"], &probe["tcpSocket"]["port"]] {
+                    if let Some(port) = probe_port.as_str() {
                         assert!(port_names(template).contains(port), "{}: {port}", name(set));
                     }
                 }

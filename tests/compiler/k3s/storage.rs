@@ -9,16 +9,20 @@ use super::objects::{Objects, group, list, name, text, texts};
 /// Each member's claim has exactly one volume, which is reserved for it, on a host where its pod may run.
 #[test]
 fn each_claim_has_its_volume() {
-    for objects in Objects::everywhere() {
-        let classes: BTreeSet<&str> = objects.of("StorageClass").into_iter().map(name).collect();
+    for objects in Objects::of_all_clusters() {
+        let classes: BTreeSet<&str> = objects
+            .of_kind("StorageClass")
+            .into_iter()
+            .map(name)
+            .collect();
         let mut reserved = BTreeMap::new();
-        for volume in objects.of("PersistentVolume") {
+        for volume in objects.of_kind("PersistentVolume") {
             let spec = &volume["spec"];
             assert!(classes.contains(text(&spec["storageClassName"])));
             let twice = reserved.insert(text(&spec["claimRef"]["name"]), spec);
             assert!(twice.is_none(), "{} is reserved twice", name(volume));
         }
-        for set in objects.of("StatefulSet") {
+        for set in objects.of_kind("StatefulSet") {
             let replicas = set["spec"]["replicas"].as_u64().expect("a number");
             let allowed = hosts(
                 &set["spec"]["template"]["spec"]["affinity"]["nodeAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"],
@@ -37,17 +41,18 @@ fn each_claim_has_its_volume() {
                     used.extend(at);
                 }
             }
-            let apart = &set["spec"]["template"]["spec"]["affinity"]["podAntiAffinity"];
-            let term = &apart["requiredDuringSchedulingIgnoredDuringExecution"][0];
+            let anti_affinity = &set["spec"]["template"]["spec"]["affinity"]["podAntiAffinity"];
+            let term = &anti_affinity["requiredDuringSchedulingIgnoredDuringExecution"][0];
             // If there are enough hosts, each member has its own.
             let has_copies = set["spec"]["volumeClaimTemplates"].is_array() && replicas > 1;
             if has_copies && allowed.len() as u64 >= replicas {
                 assert!(term.is_object(), "{} may lose two at once", name(set));
             }
-            if apart.is_object() {
+            if anti_affinity.is_object() {
                 assert_eq!(term["topologyKey"], "kubernetes.io/hostname");
                 let space = &set["metadata"]["namespace"];
-                let found = objects.selected(space, &term["labelSelector"]["matchLabels"]);
+                let found =
+                    objects.selected_templates(space, &term["labelSelector"]["matchLabels"]);
                 let of_set = found.iter().filter(|pods| group(pods) == name(set));
                 assert!(of_set.count() > 0, "{} avoids others only", name(set));
                 assert!(allowed.len() as u64 >= replicas, "{} has room", name(set));
@@ -68,13 +73,13 @@ fn hosts(affinity: &Json) -> BTreeSet<String> {
 /// A host can be drained, and the remaining members keep their quorum.
 #[test]
 fn a_host_can_be_drained_without_losing_a_quorum() {
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         let mut sets = objects.by_name("StatefulSet");
         sets.extend(objects.by_name("Deployment"));
         let mut guarded = BTreeSet::new();
-        for budget in objects.of("PodDisruptionBudget") {
+        for budget in objects.of_kind("PodDisruptionBudget") {
             assert_eq!(budget["spec"]["maxUnavailable"], 1);
-            let found = objects.selected(
+            let found = objects.selected_templates(
                 &budget["metadata"]["namespace"],
                 &budget["spec"]["selector"]["matchLabels"],
             );
@@ -93,7 +98,7 @@ fn a_host_can_be_drained_without_losing_a_quorum() {
             }
         }
     }
-    let budgets = Objects::of_system().of("PodDisruptionBudget");
+    let budgets = Objects::of_system().of_kind("PodDisruptionBudget");
     let guarded: BTreeSet<&str> = budgets.into_iter().map(name).collect();
     for quorum in ["nats", "pg", "redis"] {
         assert!(guarded.contains(quorum), "{quorum} may lose its quorum");

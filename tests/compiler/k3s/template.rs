@@ -7,14 +7,14 @@ use lurus_spec::Compiled;
 use lurus_spec::compile;
 use lurus_spec::model::Described as _;
 use lurus_spec::prelude::*;
-use lurus_spec::targets::k3s::objects;
+use lurus_spec::targets::k3s::parse_objects;
 use serde_json::Value as Json;
 
 use crate::compiled::{SAMPLE, SHOP, codes, compiled, read};
 use crate::compiler::scale::edited;
 
 /// Production and staging, with compression.
-static BOTH: LazyLock<Vec<Compiled>> = LazyLock::new(|| {
+static TEMPLATE_CLUSTERS: LazyLock<Vec<Compiled>> = LazyLock::new(|| {
     let clusters = shop::clusters().into_iter();
     clusters
         .map(|own| edited(own, Nginx::compress))
@@ -28,19 +28,19 @@ fn applied(compiled: &Compiled) -> Vec<Json> {
         .lines()
         .filter_map(|line| line.strip_prefix("  - "));
     paths
-        .flat_map(|path| objects(file(path)).unwrap().unwrap().into_values())
+        .flat_map(|path| parse_objects(file(path)).unwrap().unwrap().into_values())
         .collect()
 }
 
 #[test]
 fn it_takes_nothing_from_the_other_targets() {
-    assert_eq!(codes(&BOTH[0].warnings), codes(&SHOP.warnings));
+    assert_eq!(codes(&TEMPLATE_CLUSTERS[0].warnings), codes(&SHOP.warnings));
     let without = compiled(&edited(shop::clusters().remove(0), Nginx::compress));
     for path in [
         "shop/hosts/node-1/docker-compose.yml",
         "shop/local/docker-compose.edge.yml",
     ] {
-        assert_eq!(read(&BOTH[0], path), read(&without, path));
+        assert_eq!(read(&TEMPLATE_CLUSTERS[0], path), read(&without, path));
     }
     for (path, text) in [
         ("edge.yaml", "cert-manager.io/issuer: edge"),
@@ -49,7 +49,7 @@ fn it_takes_nothing_from_the_other_targets() {
         ("groups/web.yaml", "kind: Deployment"),
         ("configmaps/prometheus.yaml", "alert: ServiceUnavailable"),
     ] {
-        let file = read(&BOTH[0], &format!("shop/k3s/{path}"));
+        let file = read(&TEMPLATE_CLUSTERS[0], &format!("shop/k3s/{path}"));
         assert!(file.contains(text), "{path} lacks {text}");
     }
 }
@@ -57,7 +57,10 @@ fn it_takes_nothing_from_the_other_targets() {
 #[test]
 fn flux_gets_each_manifest_once_and_the_claims_first() {
     let listed = |folder: &str| {
-        let text = read(&BOTH[0], &format!("shop/k3s/{folder}kustomization.yaml"));
+        let text = read(
+            &TEMPLATE_CLUSTERS[0],
+            &format!("shop/k3s/{folder}kustomization.yaml"),
+        );
         let paths = text.lines().filter_map(|line| line.strip_prefix("  - "));
         Vec::from_iter(paths.map(|path| path.trim_matches('"').trim_start_matches("../../")))
     };
@@ -69,9 +72,10 @@ fn flux_gets_each_manifest_once_and_the_claims_first() {
 
 #[test]
 fn the_clients_of_stores_share_one_secret() {
-    let web = read(&BOTH[0], "shop/k3s/groups/web.yaml");
+    let web = read(&TEMPLATE_CLUSTERS[0], "shop/k3s/groups/web.yaml");
     assert!(web.contains("secretName: cluster.ca") && !web.contains("web.tls"));
-    let secrets = lurus_spec::targets::k3s::secret_manifests(&BOTH[0].plans["k3s"], "shop");
+    let secrets =
+        lurus_spec::targets::k3s::secret_manifests(&TEMPLATE_CLUSTERS[0].plans["k3s"], "shop");
     let shared = secrets
         .iter()
         .filter(|(_, line)| line.contains("-n lurus-shop create secret generic cluster.ca "));
@@ -103,7 +107,7 @@ fn a_service_reaches_its_own_site_at_the_pods_of_traefik() {
 #[test]
 fn nats_and_redis_cluster_have_started_once_they_have_caught_up() {
     for (group, sign) in [("nats", "$$1/healthz"), ("redis", "master_link_status:up")] {
-        let objects = objects(read(
+        let objects = parse_objects(read(
             &SAMPLE[0],
             &format!("minimal/k3s/groups/{group}.yaml"),
         ));
@@ -122,9 +126,9 @@ fn the_runbook_restores_no_site_into_a_storage_class() {
         let runbook = read(compiled, &format!("{book}/components/backups.md"));
         runbook.contains("1. First remove `.storage_class(…)`")
     };
-    assert!(warns(&BOTH[0], "shop/book/k3s"));
-    assert!(!warns(&BOTH[0], "shop/book/hosts"));
-    assert!(!warns(&BOTH[0], "shop/book/local"));
+    assert!(warns(&TEMPLATE_CLUSTERS[0], "shop/book/k3s"));
+    assert!(!warns(&TEMPLATE_CLUSTERS[0], "shop/book/hosts"));
+    assert!(!warns(&TEMPLATE_CLUSTERS[0], "shop/book/local"));
 }
 
 #[test]
@@ -141,7 +145,7 @@ fn a_kept_edge_with_acme_gets_advice_that_nginx_can_follow() {
 #[test]
 fn production_and_staging_share_no_object_or_address_and_can_be_pruned() {
     let mut taken = BTreeSet::new();
-    for cluster in BOTH.iter() {
+    for cluster in TEMPLATE_CLUSTERS.iter() {
         for object in applied(cluster) {
             let (kind, metadata) = (&object["kind"], &object["metadata"]);
             let key = format!("{kind} {} {}", metadata["namespace"], metadata["name"]);
@@ -190,7 +194,7 @@ fn on_every_target_the_series_of_each_alert_has_a_producer() {
         "described_differences.prom",
     );
     let mut missing = BTreeSet::new();
-    for cluster in [&BOTH[0], &SAMPLE[0]] {
+    for cluster in [&TEMPLATE_CLUSTERS[0], &SAMPLE[0]] {
         for target in cluster.plans.keys() {
             let folder = format!("{}/{target}/", cluster.name);
             let files = cluster.tree.iter();

@@ -10,7 +10,7 @@ use super::objects::Objects;
 #[test]
 #[ignore = "needs kubernetes-validate and kubectl; .ci/run has them"]
 fn kubernetes_tools_accept_the_manifests() {
-    for objects in Objects::everywhere() {
+    for objects in Objects::of_all_clusters() {
         let root = PathBuf::from(env!("CARGO_TARGET_TMPDIR"))
             .join("k3s")
             .join(&objects.cluster);
@@ -35,8 +35,8 @@ fn kubernetes_tools_accept_the_manifests() {
         }
         let mut schemas = Command::new("kubernetes-validate");
         schemas.args(["--strict", "--quiet", "--kubernetes-version", "1.36"]);
-        let said = validate(schemas.args(&manifests));
-        assert_eq!(said, "", "it only warns of a kind that it does not know");
+        let output = validate(schemas.args(&manifests));
+        assert_eq!(output, "", "it only warns of a kind that it does not know");
         let mut kustomize = Command::new("kubectl");
         let printed = validate(kustomize.arg("kustomize").arg(&root));
         let kinds = printed.lines().filter(|line| line.starts_with("kind: "));

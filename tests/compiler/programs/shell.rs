@@ -21,7 +21,7 @@ const BUILT_IN: &[&str] = &[
 const WRAPPERS: &[&str] = &["exec", "env", "nice", "nohup", "setsid", "timeout", "xargs"];
 
 /// What is followed by another command at once.
-const WORDS: &[&str] = &[
+const COMMAND_PREFIXES: &[&str] = &[
     "!", "{", "do", "elif", "else", "if", "then", "until", "while",
 ];
 
@@ -29,7 +29,7 @@ const WORDS: &[&str] = &[
 enum Token {
     Word(String),
     /// An operator, or the end of a line.
-    Sign(String),
+    Operator(String),
 }
 
 /// The functions that a script defines at the beginning of lines.
@@ -39,32 +39,32 @@ pub(super) fn functions(script: &str) -> impl Iterator<Item = &str> {
 }
 
 /// What a script calls.
-pub(super) fn in_script(script: &str) -> BTreeSet<String> {
+pub(super) fn programs_in_script(script: &str) -> BTreeSet<String> {
     let mut inner = Vec::new();
     let tokens = tokens(script, &mut inner);
-    let mut calls = in_tokens(&tokens);
-    calls.extend(inner.iter().flat_map(|script| in_script(script)));
+    let mut calls = programs_in_tokens(&tokens);
+    calls.extend(inner.iter().flat_map(|script| programs_in_script(script)));
     calls
 }
 
 /// What a command calls, which is given word by word.
 pub(super) fn programs_in_argv(args: impl IntoIterator<Item = String>) -> BTreeSet<String> {
     let args: Vec<Token> = args.into_iter().map(Token::Word).collect();
-    in_tokens(&args)
+    programs_in_tokens(&args)
 }
 
-fn in_tokens(tokens: &[Token]) -> BTreeSet<String> {
+fn programs_in_tokens(tokens: &[Token]) -> BTreeSet<String> {
     let mut calls = BTreeSet::new();
     // Whether the next word is a command; the last one; and whether the next word is a pattern of `case`.
     let (mut begins, mut command, mut is_pattern) = (true, "", false);
     let mut tokens = tokens.iter().peekable();
     while let Some(token) = tokens.next() {
         let word = match token {
-            Token::Sign(sign) if sign.contains(['<', '>']) => {
+            Token::Operator(sign) if sign.contains(['<', '>']) => {
                 tokens.next();
                 continue;
             }
-            Token::Sign(sign) => {
+            Token::Operator(sign) => {
                 is_pattern = sign.starts_with(";;") || is_pattern && sign != ")";
                 (begins, command) = (true, "");
                 continue;
@@ -79,22 +79,22 @@ fn in_tokens(tokens: &[Token]) -> BTreeSet<String> {
                 ("find", "-exec") => begins = true,
                 ("trap", "-") => command = "",
                 ("trap" | "eval", script) => {
-                    calls.extend(in_script(script));
+                    calls.extend(programs_in_script(script));
                     command = "";
                 }
                 ("sh" | "bash", "-c" | "-ec") => {
                     if let Some(Token::Word(script)) = tokens.next() {
-                        calls.extend(in_script(script));
+                        calls.extend(programs_in_script(script));
                     }
                     command = "";
                 }
                 _ => {}
             }
-        } else if matches!(tokens.peek(), Some(Token::Sign(sign)) if sign == "()") {
+        } else if matches!(tokens.peek(), Some(Token::Operator(sign)) if sign == "()") {
             // It defines a function.
         } else if WRAPPERS.contains(&command)
             && word.starts_with(|c: char| c == '-' || c.is_ascii_digit())
-            || WORDS.contains(&word)
+            || COMMAND_PREFIXES.contains(&word)
             || is_assignment(word)
         {
         } else {
@@ -144,14 +144,14 @@ fn tokens(script: &str, inner: &mut Vec<String>) -> Vec<Token> {
                 while let Some(c) = rest.next_if(|c| *c != '"') {
                     match c {
                         '\\' => word.extend(rest.next()),
-                        '$' => word.push(expansion(&mut rest, inner)),
+                        '$' => word.push(read_expansion(&mut rest, inner)),
                         c => word.push(c),
                     }
                 }
                 rest.next();
             }
             '$' => {
-                let value = expansion(&mut rest, inner);
+                let value = read_expansion(&mut rest, inner);
                 word.get_or_insert_default().push(value);
             }
             '#' if word.is_none() => while rest.next_if(|c| *c != '\n').is_some() {},
@@ -191,7 +191,7 @@ fn tokens(script: &str, inner: &mut Vec<String>) -> Vec<Token> {
                         }
                     }
                 }
-                tokens.push(Token::Sign(sign));
+                tokens.push(Token::Operator(sign));
             }
             c => word.get_or_insert_default().push(c),
         }
@@ -201,17 +201,17 @@ fn tokens(script: &str, inner: &mut Vec<String>) -> Vec<Token> {
 }
 
 /// Reads what follows a dollar sign.
-fn expansion(rest: &mut Peekable<Chars<'_>>, inner: &mut Vec<String>) -> char {
+fn read_expansion(rest: &mut Peekable<Chars<'_>>, inner: &mut Vec<String>) -> char {
     match rest.peek() {
         Some('(') => {
-            let script = enclosed(rest, ('(', ')'));
+            let script = read_enclosed(rest, ('(', ')'));
             if !script.starts_with('(') {
                 inner.push(script);
             }
         }
         Some('{') => {
             // Its default may be a script.
-            let value = enclosed(rest, ('{', '}'));
+            let value = read_enclosed(rest, ('{', '}'));
             tokens(&format!("\"{}\"", value.replace('"', "")), inner);
         }
         _ => {
@@ -225,7 +225,7 @@ fn expansion(rest: &mut Peekable<Chars<'_>>, inner: &mut Vec<String>) -> char {
 }
 
 /// The text between an opening sign, which is next, and the one that closes it.
-fn enclosed(rest: &mut Peekable<Chars<'_>>, (open, close): (char, char)) -> String {
+fn read_enclosed(rest: &mut Peekable<Chars<'_>>, (open, close): (char, char)) -> String {
     let (mut depth, mut text, mut quote) = (0, String::new(), None);
     for c in rest.by_ref() {
         match (quote, c) {
@@ -260,7 +260,10 @@ trap 'rmdir x' EXIT
 sh -c 'redis-cli "$0"' "$(( 1 + 2 ))"
 $program
 "#;
-    let calls = in_script(script).into_iter().collect::<Vec<_>>().join(" ");
+    let calls = programs_in_script(script)
+        .into_iter()
+        .collect::<Vec<_>>()
+        .join(" ");
     assert_eq!(
         calls,
         "ask curl find hostname nginx pg_ctl psql redis-cli rm rmdir sh stat timeout tr"

@@ -48,7 +48,7 @@ fn haproxy(network: &mut Network, compiled: &Compiled) {
         .skip(1)
         .filter_map(|rest| rest.split_once(":?"));
     let secrets: String = names.map(|(name, _)| format!("{name}=right\n")).collect();
-    network.member(compiled, "haproxy-1", &secrets);
+    network.start_member(compiled, "haproxy-1", &secrets);
 }
 
 fn run(network: &Network, scenario: &str, port: &str) {
@@ -64,7 +64,7 @@ fn run(network: &Network, scenario: &str, port: &str) {
 }
 
 impl Proxy {
-    fn passes(self, scenario: &str) {
+    fn assert_passes(self, scenario: &str) {
         let (mut cluster, mut network) = (empty(), Network::new());
         let far = service("web").on([NODE_2, NODE_3]);
         let stream = |to| Route::new("/", to).streaming();
@@ -103,12 +103,13 @@ impl Proxy {
         let compiled = compiled(&cluster);
         set_timers(&network, &compiled);
         match self {
-            Self::Nginx => drop(network.member(&compiled, "edge-1", "")),
+            Self::Nginx => drop(network.start_member(&compiled, "edge-1", "")),
             Self::CaddyBehindNginx(_) => {
-                (1..=3).for_each(|host| network.caddy(&pinned("caddy"), &compiled, host));
-                network.member(&compiled, "edge-1", "");
+                (1..=3)
+                    .for_each(|host| network.start_caddy(&pinned_image("caddy"), &compiled, host));
+                network.start_member(&compiled, "edge-1", "");
             }
-            Self::CaddyAsEdge => network.caddy(&pinned("caddy"), &compiled, 1),
+            Self::CaddyAsEdge => network.start_caddy(&pinned_image("caddy"), &compiled, 1),
             Self::Balancer | Self::NatsBalancer => haproxy(&mut network, &compiled),
         }
         let port = if matches!(self, Self::Balancer | Self::NatsBalancer) {
@@ -121,12 +122,12 @@ impl Proxy {
 }
 
 /// The scenarios mostly wait, so they run side by side.
-fn all_pass(scenario: &str, proxies: &[Proxy]) {
+fn assert_all_pass(scenario: &str, proxies: &[Proxy]) {
     std::thread::scope(|scope| {
         for proxy in proxies {
             let thread = std::thread::Builder::new().name(format!("{proxy:?}"));
             thread
-                .spawn_scoped(scope, || proxy.passes(scenario))
+                .spawn_scoped(scope, || proxy.assert_passes(scenario))
                 .expect("a thread");
         }
     });
@@ -136,7 +137,7 @@ fn all_pass(scenario: &str, proxies: &[Proxy]) {
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn no_request_fails_while_all_instances_are_unready() {
     use Proxy::*;
-    all_pass(
+    assert_all_pass(
         "all_unready",
         &[
             Nginx,
@@ -152,7 +153,7 @@ fn no_request_fails_while_all_instances_are_unready() {
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn a_stream_from_a_silent_host_ends_and_a_slow_one_does_not() {
     use Proxy::*;
-    all_pass(
+    assert_all_pass(
         "silent",
         &[Nginx, CaddyBehindNginx(1), CaddyAsEdge, Balancer],
     );
@@ -161,19 +162,19 @@ fn a_stream_from_a_silent_host_ends_and_a_slow_one_does_not() {
 #[test]
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn haproxy_closes_the_sessions_of_the_only_unready_instance() {
-    Proxy::Balancer.passes("one_unready");
+    Proxy::Balancer.assert_passes("one_unready");
 }
 
 #[test]
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn haproxy_closes_sessions_that_began_while_all_members_were_unready() {
-    all_pass("last_unready", &[Proxy::Balancer, Proxy::NatsBalancer]);
+    assert_all_pass("last_unready", &[Proxy::Balancer, Proxy::NatsBalancer]);
 }
 
 #[test]
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn behind_both_proxies_another_host_answers_for_a_crashed_instance() {
-    Proxy::CaddyBehindNginx(1).passes("crash");
+    Proxy::CaddyBehindNginx(1).assert_passes("crash");
 }
 
 #[test]
@@ -186,9 +187,9 @@ fn quiet_subscribers_stay_connected() {
     cluster.add(proxy.redis(&cache, 6380).nats(&events, 4223));
     let mut network = Network::new();
     let redis = "bind 10.0.1.12\nprotected-mode no\nuser probe on >probe +ping +role\n";
-    network.start(&pinned("redis"), redis, "redis-server /etc/test.conf");
+    network.start(&pinned_image("redis"), redis, "redis-server /etc/test.conf");
     let nats = "listen: 10.0.1.12:4222\nhttp: 10.0.1.12:8222\njetstream { store_dir: /tmp }\n";
-    network.start(&pinned("nats"), nats, "nats-server -c /etc/test.conf");
+    network.start(&pinned_image("nats"), nats, "nats-server -c /etc/test.conf");
     haproxy(&mut network, &compiled(&cluster));
     run(&network, "quiet", "0");
 }

@@ -8,7 +8,7 @@ use super::*;
 use crate::compiled::described;
 
 /// Each with where Nginx allows it: on the edge, a host or a route.
-const EVERYDAY: &str = r#"
+const COMMON_DIRECTIVES: &str = r#"
 ehr proxy_set_header Host $host;
 ehr proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
 ehr proxy_buffering off; proxy_set_header X-Request-Id $request_id;
@@ -46,7 +46,7 @@ h location /.well-known/acme-challenge/ { root /var/www; }"#;
 const SITES: usize = 6;
 
 #[derive(Clone)]
-struct Mix {
+struct DirectiveMix {
     seed: u64,
     /// Each directive with its place, and the number of its site.
     directives: Vec<(char, usize, &'static str)>,
@@ -57,7 +57,7 @@ fn name(site: usize) -> String {
 }
 
 /// Random numbers, each below the limit that it is asked for.
-pub(super) fn numbers(mut state: u64) -> impl FnMut(usize) -> usize {
+pub(super) fn random_source(mut state: u64) -> impl FnMut(usize) -> usize {
     move |limit| {
         state = state
             .wrapping_mul(6_364_136_223_846_793_005)
@@ -70,11 +70,11 @@ pub(super) fn seeds() -> std::ops::Range<u64> {
     0..std::env::var("DIRECTIVE_SEEDS").map_or(2, |count| count.parse().expect("a number"))
 }
 
-impl Mix {
+impl DirectiveMix {
     /// Adds random directives, and keeps those that cause no finding.
     fn new(seed: u64) -> Self {
-        let mut below = numbers(seed);
-        let lines: Vec<_> = EVERYDAY
+        let mut below = random_source(seed);
+        let lines: Vec<_> = COMMON_DIRECTIVES
             .lines()
             .filter_map(|line| line.split_once(' '))
             .collect();
@@ -145,7 +145,7 @@ impl Mix {
 
     fn assert_works(&self) {
         let mut network = Network::new();
-        network.member(
+        network.start_member(
             &compiled(&self.cluster()),
             "edge-1",
             "EDGE_TEAM_PASSWORD=right\n",
@@ -165,7 +165,7 @@ impl Mix {
             for path in ["/", "/account", "/app.js"] {
                 let page = get("team:right", path);
                 assert!(
-                    page.ends_with(&ECHOED.replace(NAME, &name)),
+                    page.ends_with(&EXPECTED_ECHO.replace(NAME, &name)),
                     "{page}\n{about}"
                 );
                 let frames: Vec<&str> = page
@@ -191,7 +191,7 @@ impl Mix {
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn a_mix_without_findings_works() {
     for seed in seeds() {
-        Mix::new(seed).assert_works();
+        DirectiveMix::new(seed).assert_works();
     }
 }
 
@@ -219,7 +219,7 @@ fn lines_from_manuals_do_no_harm() {
         ),
         ('r', 4, "proxy_set_header Host $http_host; add_header B 1;"),
     ];
-    Mix {
+    DirectiveMix {
         seed: 1,
         directives,
     }
@@ -235,9 +235,9 @@ fn a_rate_limit_on_a_route_leaves_the_others_alone() {
     let zone = "limit_req_zone $binary_remote_addr zone=logins:1m rate=1r/m; limit_req_status 429;";
     cluster.add(nginx([root, login]).directive(zone));
     let mut network = Network::new();
-    network.nginx(&pinned("nginx"), &compiled(&cluster));
-    network.wait_for(ECHOED, CLIENT, EDGE, &[HTTPS]);
+    network.start_nginx(&pinned_image("nginx"), &compiled(&cluster));
+    network.wait_for(EXPECTED_ECHO, CLIENT, EDGE, &[HTTPS]);
     let answers = ["login", "login", ""]
         .map(|path| network.fetch(CLIENT, EDGE, &[&format!("{HTTPS}{path}")]));
-    assert_eq!(answers, ["[]", "429", ECHOED]);
+    assert_eq!(answers, ["[]", "429", EXPECTED_ECHO]);
 }

@@ -21,7 +21,11 @@ fn application(readiness: &'static str) -> (Cluster, ServiceRef) {
 
 fn running() -> Network {
     let mut network = Network::new();
-    network.start(&pinned("nginx"), include_str!("framework.conf"), NGINX);
+    network.start(
+        &pinned_image("nginx"),
+        include_str!("framework.conf"),
+        NGINX,
+    );
     network.wait_for("400", CLIENT, EDGE, &["http://10.0.1.11:9000/"]);
     network
 }
@@ -73,7 +77,7 @@ fn hosts_and_nginx_probe_as_users_ask() {
         );
 
         let edge = compiled.plans["hosts"].workload(&name!("edge")).unwrap();
-        let check = &edge.draining.as_ref().unwrap().checks[&name!("web-1")];
+        let check = &edge.draining.as_ref().unwrap().readiness_checks[&name!("web-1")];
         let args = check
             .iter()
             .map(Text::tokens)
@@ -103,7 +107,7 @@ fn nginx_finds_assets_and_hides_private_paths() {
             .serves(host),
     );
     let mut network = running();
-    network.nginx(&pinned("nginx"), &compiled(&cluster));
+    network.start_nginx(&pinned_image("nginx"), &compiled(&cluster));
     assert_private_paths(&network);
     for _ in 0..12 {
         assert_eq!(get(&network, "/assets/new.js"), "new");
@@ -118,7 +122,7 @@ fn caddy_and_haproxy_probe_as_users_ask() {
     let caddy = Caddy::new("caddy").on([NODE_1]).domain(NAME);
     cluster.add(caddy.with(Route::new("/", web.http())).deny("/admin"));
     let mut network = running();
-    network.caddy(&pinned("caddy"), &compiled(&cluster), 1);
+    network.start_caddy(&pinned_image("caddy"), &compiled(&cluster), 1);
     assert_private_paths(&network);
 
     cluster.add(
@@ -133,7 +137,11 @@ fn caddy_and_haproxy_probe_as_users_ask() {
     );
     // Only this one file is mounted.
     let config = config.replace("lua-load", "#");
-    network.start(&pinned("haproxy"), &config, "haproxy -f /etc/test.conf");
+    network.start(
+        &pinned_image("haproxy"),
+        &config,
+        "haproxy -f /etc/test.conf",
+    );
     network.wait_for(
         r#"state="L7OK"} 1"#,
         EDGE,

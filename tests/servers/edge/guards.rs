@@ -28,11 +28,11 @@ fn sites_share_neither_a_cache_nor_a_login() {
         .serves(staff);
     cluster.add(edge);
     let mut network = Network::new();
-    network.member(&compiled(&cluster), "edge-1", "EDGE_TEAM_PASSWORD=right\n");
+    network.start_member(&compiled(&cluster), "edge-1", "EDGE_TEAM_PASSWORD=right\n");
     let (report, login) = ("https://staff.localhost/report", "team:right");
     network.wait_for(STAFF, CLIENT, EDGE, &["-u", login, report]);
     let ask = |args: &[&str]| network.fetch(CLIENT, EDGE, args);
-    assert_eq!(ask(&["https://shop.localhost/report"]), ECHOED);
+    assert_eq!(ask(&["https://shop.localhost/report"]), EXPECTED_ECHO);
     assert_eq!(ask(&[report]), "401");
 
     let url = |path| format!("https://{STAFF}/login/{path}/");

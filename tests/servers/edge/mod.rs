@@ -19,7 +19,7 @@ use lurus_spec::prelude::*;
 
 use crate::compiled::compiled;
 use crate::rules::site::{NODE_1, NODE_2, NODE_3, NODES, empty};
-use network::{Network, pinned};
+use network::{Network, pinned_image};
 
 const EDGE: &str = "10.0.1.11";
 const PROXIES: &str = "198.51.100.0/24";
@@ -30,7 +30,7 @@ const NAME: &str = "shop.localhost";
 const HTTP: &str = "http://shop.localhost/";
 const HTTPS: &str = "https://shop.localhost/";
 /// What the backend says about a request of `CLIENT` over HTTPS.
-const ECHOED: &str = "shop.localhost 203.0.113.9 https";
+const EXPECTED_ECHO: &str = "shop.localhost 203.0.113.9 https";
 /// The pin of release 0.1.
 const OLD_NGINX: &str = "nginx:1.26.2-alpine";
 
@@ -70,7 +70,7 @@ fn with_nginx(image: &str, change: impl FnOnce(Nginx) -> Nginx) -> Network {
     cluster.add(change(nginx(routes)));
     cluster.inventory = crate::compiler::images::inventory(&[("nginx", image)]);
     let mut network = Network::new();
-    network.nginx(image, &compiled(&cluster));
+    network.start_nginx(image, &compiled(&cluster));
     network
 }
 
@@ -80,7 +80,7 @@ fn with_caddy(change: impl FnOnce(Caddy) -> Caddy) -> Network {
     let caddy = routes.into_iter().fold(caddy, Caddy::with);
     cluster.add(change(caddy.redirect("www.shop.localhost", NAME)));
     let mut network = Network::new();
-    network.caddy(&pinned("caddy"), &compiled(&cluster), 1);
+    network.start_caddy(&pinned_image("caddy"), &compiled(&cluster), 1);
     network
 }
 
@@ -100,7 +100,7 @@ fn assert_sticky(ask: impl Fn(&str) -> String) {
 
 fn assert_direct(network: &mut Network) {
     network.wait_for(
-        ECHOED,
+        EXPECTED_ECHO,
         CLIENT,
         EDGE,
         &["-H", "X-Forwarded-For: 192.0.2.1", HTTPS],
@@ -114,7 +114,7 @@ fn assert_direct(network: &mut Network) {
     );
     assert_sticky(|client| network.fetch(client, EDGE, &["https://shop.localhost/instance"]));
     let etcd = "etcd --data-dir /tmp/etcd --listen-client-urls http://10.0.1.12:50051 --advertise-client-urls http://10.0.1.12:50051";
-    network.start(&pinned("etcd"), "", etcd);
+    network.start(&pinned_image("etcd"), "", etcd);
     // An empty message. The answer is SERVING, and the status comes as a trailer.
     network.write("message", &[0; 5]);
     let call = [
@@ -141,20 +141,20 @@ fn assert_behind_a_cdn(network: &Network) {
     // The client wrote the first address itself, and a second proxy the last one.
     let chain = "X-Forwarded-For: 192.0.2.1, 203.0.113.9, 198.51.100.8";
     let reported = |url| ["-H", chain, "-H", "X-Forwarded-Proto: https", url];
-    network.wait_for(ECHOED, PROXY, EDGE, &reported(HTTPS));
-    assert_eq!(network.fetch(PROXY, EDGE, &reported(HTTP)), ECHOED);
+    network.wait_for(EXPECTED_ECHO, PROXY, EDGE, &reported(HTTPS));
+    assert_eq!(network.fetch(PROXY, EDGE, &reported(HTTP)), EXPECTED_ECHO);
     let without_name = [
         &["-H", "Host: shop.localhost"],
         &reported("https://10.0.1.11/")[..],
     ]
     .concat();
-    assert_eq!(network.fetch(PROXY, EDGE, &without_name), ECHOED);
+    assert_eq!(network.fetch(PROXY, EDGE, &without_name), EXPECTED_ECHO);
     let plain = network.fetch(PROXY, EDGE, &["-H", "X-Forwarded-Proto: http", HTTP]);
     assert!(plain.ends_with(HTTPS), "{plain}");
     let other = "203.0.113.66";
     assert_eq!(
         network.fetch(other, EDGE, &reported(HTTPS)),
-        ECHOED.replace(CLIENT, other)
+        EXPECTED_ECHO.replace(CLIENT, other)
     );
     assert!(network.fetch(other, EDGE, &reported(HTTP)).ends_with(HTTPS));
     assert_sticky(|client| {
@@ -169,7 +169,7 @@ fn assert_behind_a_cdn(network: &Network) {
 
 fn assert_behind_a_load_balancer(network: &mut Network) {
     network.start(
-        &pinned("haproxy"),
+        &pinned_image("haproxy"),
         include_str!("haproxy.cfg"),
         "haproxy -f /etc/test.conf",
     );
@@ -182,7 +182,7 @@ fn assert_behind_a_load_balancer(network: &mut Network) {
             url,
         ]
     };
-    network.wait_for(ECHOED, CLIENT, "203.0.113.201", &forged(HTTPS));
+    network.wait_for(EXPECTED_ECHO, CLIENT, "203.0.113.201", &forged(HTTPS));
     assert!(
         network
             .fetch(CLIENT, "203.0.113.201", &forged(HTTP))
@@ -193,7 +193,7 @@ fn assert_behind_a_load_balancer(network: &mut Network) {
 #[test]
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn nginx_serves_clients_directly() {
-    for image in [&pinned("nginx"), OLD_NGINX] {
+    for image in [&pinned_image("nginx"), OLD_NGINX] {
         assert_direct(&mut with_nginx(image, |nginx| nginx));
     }
 }
@@ -201,7 +201,7 @@ fn nginx_serves_clients_directly() {
 #[test]
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn nginx_passes_on_the_port_large_cookies_and_underscores() {
-    let network = with_nginx(&pinned("nginx"), |nginx| {
+    let network = with_nginx(&pinned_image("nginx"), |nginx| {
         nginx.https_port(8443).underscores_in_headers()
     });
     let cookie = format!("Cookie: all={}", "x".repeat(20_000));
@@ -222,7 +222,7 @@ fn nginx_passes_on_the_port_large_cookies_and_underscores() {
 #[test]
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn nginx_sees_and_limits_the_clients_of_a_cdn() {
-    for image in [&pinned("nginx"), OLD_NGINX] {
+    for image in [&pinned_image("nginx"), OLD_NGINX] {
         let network = with_nginx(image, |nginx| nginx.behind(PROXIES).client_requests(2));
         assert_behind_a_cdn(&network);
         let (busy, other) = (
@@ -239,7 +239,10 @@ fn nginx_sees_and_limits_the_clients_of_a_cdn() {
         };
         let running = [slow(), slow()];
         network.wait_for("429", PROXY, EDGE, &["-H", busy, HTTPS]);
-        assert_eq!(network.fetch(PROXY, EDGE, &["-H", other, HTTPS]), ECHOED);
+        assert_eq!(
+            network.fetch(PROXY, EDGE, &["-H", other, HTTPS]),
+            EXPECTED_ECHO
+        );
         for mut request in running {
             request
                 .kill()
@@ -252,14 +255,14 @@ fn nginx_sees_and_limits_the_clients_of_a_cdn() {
 #[test]
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn a_cdn_may_have_ipv6_networks() {
-    let nginx = with_nginx(&pinned("nginx"), |nginx| {
+    let nginx = with_nginx(&pinned_image("nginx"), |nginx| {
         nginx.behind(PROXIES).behind("2001:db8::/32")
     });
     let caddy = with_caddy(|caddy| caddy.behind(PROXIES).behind("2001:db8::/32"));
     for network in [nginx, caddy] {
         let chain = "X-Forwarded-For: 203.0.113.9, 2001:db8::7";
         network.wait_for(
-            ECHOED,
+            EXPECTED_ECHO,
             PROXY,
             EDGE,
             &["-H", chain, "-H", "X-Forwarded-Proto: https", HTTPS],
@@ -275,8 +278,8 @@ fn a_snippet_raises_the_body_size_of_one_route() {
     let upload = Route::new("/upload/", Service::named("web").http()).directive(snippet);
     cluster.add(nginx([root, upload]).max_body("1KiB"));
     let mut network = Network::new();
-    network.nginx(&pinned("nginx"), &compiled(&cluster));
-    network.wait_for(ECHOED, CLIENT, EDGE, &[HTTPS]);
+    network.start_nginx(&pinned_image("nginx"), &compiled(&cluster));
+    network.wait_for(EXPECTED_ECHO, CLIENT, EDGE, &[HTTPS]);
     network.write("body", &[b'a'; 4096]);
     let post = |path| {
         network.fetch(
@@ -291,11 +294,14 @@ fn a_snippet_raises_the_body_size_of_one_route() {
 #[test]
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn nginx_reads_the_proxy_protocol() {
-    let mut network = with_nginx(&pinned("nginx"), |nginx| {
+    let mut network = with_nginx(&pinned_image("nginx"), |nginx| {
         nginx.behind(PROXIES).proxy_protocol()
     });
     assert_behind_a_load_balancer(&mut network);
-    assert_eq!(network.fetch(CLIENT, "203.0.113.202", &[HTTPS]), ECHOED);
+    assert_eq!(
+        network.fetch(CLIENT, "203.0.113.202", &[HTTPS]),
+        EXPECTED_ECHO
+    );
 }
 
 #[test]
@@ -330,7 +336,7 @@ fn a_session_sticks_through_both_proxies() {
     cluster.add(nginx([Route::new("/", caddy.http())]));
     let (compiled, mut network) = (compiled(&cluster), Network::new());
     for host in 1..=3 {
-        network.caddy(OLD_CADDY, &compiled, host);
+        network.start_caddy(OLD_CADDY, &compiled, host);
         network.wait_for(
             "http",
             CLIENT,
@@ -338,7 +344,7 @@ fn a_session_sticks_through_both_proxies() {
             &["http://shop.localhost:8080/"],
         );
     }
-    network.nginx(&pinned("nginx"), &compiled);
+    network.start_nginx(&pinned_image("nginx"), &compiled);
     network.wait_for("https", CLIENT, EDGE, &[HTTPS]);
     assert_sticky(|client| network.fetch(client, EDGE, &["https://shop.localhost/instance"]));
 }

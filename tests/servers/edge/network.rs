@@ -25,7 +25,7 @@ pub(super) struct Network {
 }
 
 /// The image that the tests pin under this name.
-pub(super) fn pinned(name: &str) -> String {
+pub(super) fn pinned_image(name: &str) -> String {
     let pin = images().into_iter().find(|pin| pin.name.as_str() == name);
     pin.expect("a pin").image.to_string()
 }
@@ -54,14 +54,14 @@ impl Network {
                 .current_dir(&network.folder),
         );
         let backend = include_str!("backend.conf");
-        network.start(&pinned("nginx"), backend, NGINX);
-        let asked = [
+        network.start(&pinned_image("nginx"), backend, NGINX);
+        let inspect_args = [
             "inspect",
             "--format",
             "{{.State.Pid}}",
             &network.containers[0],
         ];
-        network.process = output(Command::new("docker").args(asked));
+        network.process = output(Command::new("docker").args(inspect_args));
         for range in ["10.0.1.0/24", "198.51.100.0/24", "203.0.113.0/24"] {
             output(
                 network
@@ -91,18 +91,23 @@ impl Network {
     }
 
     /// Starts the generated Nginx of the first host.
-    pub(super) fn nginx(&mut self, image: &str, compiled: &Compiled) {
+    pub(super) fn start_nginx(&mut self, image: &str, compiled: &Compiled) {
         let config = read(compiled, "test/hosts/node-1/config/edge-1/nginx/nginx.conf");
         self.start(image, config, NGINX);
     }
 
     /// Starts a member of the first host by its Compose file, so with its own user, limits and scripts. Returns its container.
-    pub(super) fn member(&mut self, compiled: &Compiled, name: &str, secrets: &str) -> String {
+    pub(super) fn start_member(
+        &mut self,
+        compiled: &Compiled,
+        name: &str,
+        secrets: &str,
+    ) -> String {
         self.compose(compiled, name, secrets, "")
     }
 
     /// The same with its output in the pipe `/tmp/output`, which nobody reads, as when Docker's daemon is stopped.
-    pub(super) fn unread_member(&mut self, compiled: &Compiled, name: &str) -> String {
+    pub(super) fn start_unread_member(&mut self, compiled: &Compiled, name: &str) -> String {
         let key =
             r#"entrypoint: [sh, -c, 'mkfifo /tmp/output; exec "$$@" 1<> /tmp/output 2>&1', sh]"#;
         self.compose(compiled, name, "", key)
@@ -166,7 +171,7 @@ impl Network {
     }
 
     /// Starts the generated Caddy of a host.
-    pub(super) fn caddy(&mut self, image: &str, compiled: &Compiled, host: u32) {
+    pub(super) fn start_caddy(&mut self, image: &str, compiled: &Compiled, host: u32) {
         let path = format!("test/hosts/node-{host}/config/caddy-{host}/caddy/Caddyfile");
         let command = "caddy run --adapter caddyfile --config /etc/test.conf";
         self.start(image, read(compiled, &path), command);
@@ -221,10 +226,10 @@ impl Network {
     /// Repeats a request until its answer has this text: programs take a while to start.
     #[track_caller]
     pub(super) fn wait_for(&self, wanted: &str, from: &str, to: &str, arguments: &[&str]) {
-        let mut said = String::new();
+        let mut response = String::new();
         for _ in 0..200 {
-            said = self.fetch(from, to, arguments);
-            if said.contains(wanted) {
+            response = self.fetch(from, to, arguments);
+            if response.contains(wanted) {
                 return;
             }
             sleep(Duration::from_millis(300));
@@ -236,7 +241,7 @@ impl Network {
             String::from_utf8_lossy(&logs.expect("Docker").stderr).into_owned()
         });
         panic!(
-            "{arguments:?}: {said:?} lacks {wanted:?}\n{}",
+            "{arguments:?}: {response:?} lacks {wanted:?}\n{}",
             logs.collect::<String>()
         );
     }

@@ -19,7 +19,7 @@ fn edge(
         edge.serves(host(VirtualHost::new(NAME).route("/", web.http()))),
     ));
     let mut network = Network::new();
-    network.member(&compiled(&cluster), "edge-1", secrets);
+    network.start_member(&compiled(&cluster), "edge-1", secrets);
     network
 }
 
@@ -52,7 +52,7 @@ fn nginx_asks_for_a_password_sets_headers_compresses_and_takes_directives() {
     network.wait_for("401", CLIENT, EDGE, &[HTTPS]);
     assert_eq!(ask(&["--user", "team:wrong"], "/"), "401");
     // The directive has not dropped the generated headers.
-    assert_eq!(ask(&[], "/"), ECHOED);
+    assert_eq!(ask(&[], "/"), EXPECTED_ECHO);
     assert_eq!(ask(&[], "/token"), "42");
     assert_eq!(ask(&[], "/login"), "[]");
     for path in [
@@ -86,12 +86,16 @@ fn a_maintenance_page_arrives_as_it_was_written() {
         "a=b",
         "https://shop.localhost/logo.gif",
     ];
-    let said = output(&mut network.request(CLIENT, EDGE, &request));
+    let response = output(&mut network.request(CLIENT, EDGE, &request));
     assert!(
-        said.contains("content-type: text/html; charset=utf-8") && said.contains("retry-after"),
-        "{said}"
+        response.contains("content-type: text/html; charset=utf-8")
+            && response.contains("retry-after"),
+        "{response}"
     );
-    assert!(said.ends_with(&format!("\r\n\r\n{page}|503")), "{said}");
+    assert!(
+        response.ends_with(&format!("\r\n\r\n{page}|503")),
+        "{response}"
+    );
 }
 
 #[test]
@@ -116,7 +120,11 @@ fn before_haproxy(scenario: &str) {
     );
     // Only this one file is mounted.
     let config = config.replace("lua-load", "#");
-    network.start(&pinned("haproxy"), &config, "haproxy -f /etc/test.conf");
+    network.start(
+        &pinned_image("haproxy"),
+        &config,
+        "haproxy -f /etc/test.conf",
+    );
     output(
         network
             .inside("python3")

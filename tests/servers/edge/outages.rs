@@ -85,8 +85,8 @@ fn nginx_serves_through_crashes_and_failed_checks_while_nobody_reads_its_output(
     let (mut cluster, web) = application();
     cluster.add(nginx([Route::new("/", web.http())]).access_log("64KiB"));
     let mut network = Network::new();
-    let edge = network.unread_member(&compiled(&cluster), "edge-1");
-    network.wait_for(ECHOED, CLIENT, EDGE, &[HTTPS]);
+    let edge = network.start_unread_member(&compiled(&cluster), "edge-1");
+    network.wait_for(EXPECTED_ECHO, CLIENT, EDGE, &[HTTPS]);
     shell(&edge, "timeout 1 cat /dev/zero > /tmp/output; true");
 
     assert_eq!(
@@ -122,8 +122,8 @@ fn caddy_serves_through_cancelled_uploads_and_failed_checks_while_nobody_reads_i
         .max_body("1MiB");
     cluster.add(caddy.with(Route::new("/", far.http())));
     let mut network = Network::new();
-    let edge = network.unread_member(&compiled(&cluster), "caddy-1");
-    network.wait_for(ECHOED, CLIENT, EDGE, &[HTTPS]);
+    let edge = network.start_unread_member(&compiled(&cluster), "caddy-1");
+    network.wait_for(EXPECTED_ECHO, CLIENT, EDGE, &[HTTPS]);
     shell(&edge, "timeout 1 cat /dev/zero > /tmp/output; true");
 
     network.write("large", &vec![0; 2 << 20]);
@@ -157,7 +157,7 @@ fn caddy_serves_through_cancelled_uploads_and_failed_checks_while_nobody_reads_i
         &["http://caddy:9180/metrics"],
     );
     assert_serves(&network);
-    assert_eq!(network.fetch(CLIENT, EDGE, &[HTTPS]), ECHOED);
+    assert_eq!(network.fetch(CLIENT, EDGE, &[HTTPS]), EXPECTED_ECHO);
     assert!(
         access_log(&edge, "/var/tmp/caddy-access.log", "2020-01-01T00:00:00").contains("/crash")
     );
@@ -172,7 +172,7 @@ fn behind_both_proxies_unready_instances_serve_only_if_all_are_unready() {
     cluster.add(nginx([Route::new("/", caddy.http())]));
     let (compiled, mut network) = (compiled(&cluster), Network::new());
     for host in 1..=3 {
-        network.caddy(&pinned("caddy"), &compiled, host);
+        network.start_caddy(&pinned_image("caddy"), &compiled, host);
         network.wait_for(
             "http",
             CLIENT,
@@ -180,7 +180,7 @@ fn behind_both_proxies_unready_instances_serve_only_if_all_are_unready() {
             &["http://caddy:8080/"],
         );
     }
-    let edge = network.member(&compiled, "edge-1", "");
+    let edge = network.start_member(&compiled, "edge-1", "");
     network.wait_for("https", CLIENT, EDGE, &[HTTPS]);
     statuses(&network, "crash", 20, &[]);
     assert_serves(&network);
@@ -206,7 +206,7 @@ fn the_probe_fails_when_visitors_get_errors_behind_a_password() {
         .certificate(Certificate::new("shop").covers(NAME));
     cluster.add(edge.serves(host.deny("/admin")));
     let (compiled, mut network) = (compiled(&cluster), Network::new());
-    let edge = network.member(&compiled, "edge-1", "EDGE_TEAM_PASSWORD=right\n");
+    let edge = network.start_member(&compiled, "edge-1", "EDGE_TEAM_PASSWORD=right\n");
     network.wait_for("401", CLIENT, EDGE, &[HTTPS]);
     let script = read(&compiled, "test/hosts/node-1/probes.sh")
         .replace("lurus-test-edge-1-1", &edge)

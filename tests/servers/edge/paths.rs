@@ -30,7 +30,7 @@ fn assert_answers(network: &Network, expected: &[(&str, &str)]) {
     }
 }
 
-const PASSED_ON: [(&str, &str); 4] = [
+const FORWARDED_PATHS: [(&str, &str); 4] = [
     ("/echo-api?a=b%20c", "8001 POST /echo-api?a=b%20c"),
     ("/echo-api/", "8001 POST /echo-api/"),
     ("/echo-api/x", "8001 POST /echo-api/x"),
@@ -63,8 +63,8 @@ fn nginx_passes_the_bare_path_on_under_the_rules_of_its_route() {
     let edge = Nginx::new("edge").on([NODE_1]).certificate(certificate);
     cluster.add(edge.serves(site).serves(closed.maintenance("Soon")));
     let mut network = Network::new();
-    network.nginx(&pinned("nginx"), &compiled(&cluster));
-    assert_answers(&network, &PASSED_ON);
+    network.start_nginx(&pinned_image("nginx"), &compiled(&cluster));
+    assert_answers(&network, &FORWARDED_PATHS);
     assert_answers(
         &network,
         &[
@@ -103,10 +103,10 @@ fn caddy_passes_the_bare_path_on_as_the_edge_and_behind_nginx() {
                 .deny("/echo-denied/");
             let edge = Nginx::new("edge").on([NODE_1]).serves(site);
             cluster.add(edge.certificate(Certificate::new("shop").covers(NAME)));
-            network.nginx(&pinned("nginx"), &compiled(&cluster));
+            network.start_nginx(&pinned_image("nginx"), &compiled(&cluster));
         }
-        network.caddy(&pinned("caddy"), &compiled(&cluster), 1);
-        assert_answers(&network, &PASSED_ON);
+        network.start_caddy(&pinned_image("caddy"), &compiled(&cluster), 1);
+        assert_answers(&network, &FORWARDED_PATHS);
         assert_answers(&network, &[("/echo-denied", "404")]);
     }
 }

@@ -1,6 +1,6 @@
 //! Routes by regular expression in the real Nginx: which service gets a request, and which guards it passes.
 
-use super::directives::{numbers, seeds};
+use super::directives::{random_source, seeds};
 use super::*;
 use crate::compiler::synapse;
 
@@ -8,12 +8,12 @@ use crate::compiler::synapse;
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn the_workers_of_synapse_get_their_paths() {
     let mut network = Network::new();
-    network.nginx(&pinned("nginx"), &compiled(&synapse::cluster()));
+    network.start_nginx(&pinned_image("nginx"), &compiled(&synapse::cluster()));
     let url = |path: &str| format!("https://{}{path}", synapse::DOMAIN);
     network.wait_for("8100", CLIENT, EDGE, &[&url("/_matrix/")]);
     let ask = |path: &str| network.fetch(CLIENT, EDGE, &["--path-as-is", &url(path)]);
     for seed in seeds() {
-        let mut below = numbers(seed);
+        let mut below = random_source(seed);
         for _ in 0..40 {
             let version = ["r0", "v3", "v1"][below(3)];
             let room = ["%21abc%3Achat.example.com", "!a:b", "a%2Fb"][below(3)];
@@ -79,8 +79,8 @@ fn a_request_keeps_the_guards_of_its_prefix() {
         );
     cluster.add(edge.serves(site));
     let mut network = Network::new();
-    network.member(&compiled(&cluster), "edge-1", "EDGE_TEAM_PASSWORD=right\n");
-    network.wait_for(ECHOED, CLIENT, EDGE, &[HTTPS]);
+    network.start_member(&compiled(&cluster), "edge-1", "EDGE_TEAM_PASSWORD=right\n");
+    network.wait_for(EXPECTED_ECHO, CLIENT, EDGE, &[HTTPS]);
     for (login, path, expected) in [
         ("nobody:", "/echo/a.php?b=%20", "8001"),
         ("nobody:", "/echo/aXphp", "8000"),

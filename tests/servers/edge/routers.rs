@@ -8,7 +8,7 @@ use std::process::Command;
 
 use lurus_spec::component::EndpointRef;
 
-use super::directives::{numbers, seeds};
+use super::directives::{random_source, seeds};
 use super::network::output;
 use super::*;
 use crate::compiled::read;
@@ -50,12 +50,12 @@ enum Rule {
 struct Site([Rule; HANDLERS.len()]);
 
 impl Site {
-    const USUAL: Self = {
+    const DEFAULT: Self = {
         use Rule::*;
         Self([Plain, Password, Plain, Public, NoRoute, List, Denied])
     };
 
-    fn draw(root: &[Rule], others: &[Rule], below: &mut impl FnMut(usize) -> usize) -> Self {
+    fn random(root: &[Rule], others: &[Rule], below: &mut impl FnMut(usize) -> usize) -> Self {
         Self(HANDLERS.map(|path| {
             let rules = if path == "/" { root } else { others };
             rules[below(rules.len())]
@@ -97,13 +97,13 @@ impl Site {
 }
 
 /// A name of an edge.
-struct Entrance {
+struct EdgeEndpoint {
     address: String,
     port: u16,
     name: String,
 }
 
-impl Entrance {
+impl EdgeEndpoint {
     /// The status and the body for each request, which is a target and headers between tabs.
     fn request(&self, network: &Network, from: &str, requests: &[String]) -> Vec<String> {
         let port = self.port.to_string();
@@ -116,22 +116,26 @@ impl Entrance {
         let mut client = network.inside("python3");
         client.arg("servers/edge/routers/client.py");
         client.args([from, &self.address, &port, &self.name]);
-        let said = output(client.arg(network.path("requests")));
-        let answers = Vec::from_iter(said.lines().map(str::to_owned));
+        let responses = output(client.arg(network.path("requests")));
+        let answers = Vec::from_iter(responses.lines().map(str::to_owned));
         assert_eq!(answers.len(), requests.len());
         answers
     }
 
     fn assert_guarded(&self, network: &Network, site: Site, seed: u64) {
-        let below = &mut numbers(seed);
+        let below = &mut random_source(seed);
         let about = format!("seed {seed}, {}, {site:?}", self.name);
-        let drawn = (0..SPELLINGS).map(|_| {
-            let target = spellings::draw(HANDLERS[below(HANDLERS.len())], below);
+        let random_requests = (0..SPELLINGS).map(|_| {
+            let target = spellings::random_spelling(HANDLERS[below(HANDLERS.len())], below);
             let headers = [0; 4].map(|_| format!("\t{}: forged", pick(FORGED, below)));
             target + &headers.concat()
         });
-        let drawn = Vec::from_iter(drawn);
-        for (request, answer) in drawn.iter().zip(self.request(network, CLIENT, &drawn)) {
+        let random_requests = Vec::from_iter(random_requests);
+        for (request, answer) in
+            random_requests
+                .iter()
+                .zip(self.request(network, CLIENT, &random_requests))
+        {
             let about = format!("{request} gets {answer}: {about}");
             assert!(!answer.starts_with('5'), "{about}");
             let ["200", handler, target, ..] = Vec::from_iter(answer.split(' '))[..] else {
@@ -139,7 +143,7 @@ impl Entrance {
             };
             assert_eq!(site.guards(handler), [], "{about}");
             assert!(!answer.contains("forged"), "{about}");
-            for reading in spellings::readings(target) {
+            for reading in spellings::interpretations(target) {
                 assert_eq!(site.guards(&reading), [], "as {reading}, {about}");
             }
         }
@@ -147,8 +151,8 @@ impl Entrance {
         for path in HANDLERS {
             let guards = site.guards(path);
             if guards.iter().all(|rule| *rule == Rule::Password) {
-                let ends = ORDINARY.split(' ');
-                ordinary.extend(ends.map(|end| format!("{path}item/{end}\t{LOGIN}")));
+                let suffixes = ORDINARY.split(' ');
+                ordinary.extend(suffixes.map(|end| format!("{path}item/{end}\t{LOGIN}")));
             }
         }
         for (request, answer) in ordinary
@@ -189,8 +193,12 @@ fn routers() -> Network {
 }
 
 /// Three sites before each router.
-fn start_nginx(network: &mut Network, sites: [Site; 3], is_behind: bool) -> Vec<(Entrance, Site)> {
-    let (mut cluster, mut entrances) = (empty(), Vec::new());
+fn start_nginx(
+    network: &mut Network,
+    sites: [Site; 3],
+    is_behind: bool,
+) -> Vec<(EdgeEndpoint, Site)> {
+    let (mut cluster, mut endpoints) = (empty(), Vec::new());
     let mut edge = Nginx::new("edge")
         .on([NODE_1])
         .http_port(8080)
@@ -206,8 +214,8 @@ fn start_nginx(network: &mut Network, sites: [Site; 3], is_behind: bool) -> Vec<
             let host = host.with(Route::matching(pattern, web));
             edge = edge.serves(site.denied().fold(host, VirtualHost::deny));
             let (address, port) = (EDGE.to_owned(), 8443);
-            entrances.push((
-                Entrance {
+            endpoints.push((
+                EdgeEndpoint {
                     address,
                     port,
                     name,
@@ -218,27 +226,27 @@ fn start_nginx(network: &mut Network, sites: [Site; 3], is_behind: bool) -> Vec<
     }
     let calls = cluster.add(service("calls").on([NODE_2]).port("grpc", 9004));
     let host = VirtualHost::new("calls.lurus.cn");
-    let routes = Site::USUAL.routes(&calls.port("grpc")).into_iter();
+    let routes = Site::DEFAULT.routes(&calls.port("grpc")).into_iter();
     edge = edge.serves(routes.fold(host, VirtualHost::with).deny("/internal/"));
     let (address, name) = (EDGE.to_owned(), "calls.lurus.cn".to_owned());
-    entrances.push((
-        Entrance {
+    endpoints.push((
+        EdgeEndpoint {
             address,
             port: 8443,
             name,
         },
-        Site::USUAL,
+        Site::DEFAULT,
     ));
     if is_behind {
         edge = edge.behind(PROXIES).underscores_in_headers();
     }
     cluster.add(edge);
-    network.member(&compiled(&cluster), "edge-1", "EDGE_TEAM_PASSWORD=right\n");
-    entrances
+    network.start_member(&compiled(&cluster), "edge-1", "EDGE_TEAM_PASSWORD=right\n");
+    endpoints
 }
 
 /// One Caddy before each router.
-fn start_caddy(network: &mut Network, site: Site, is_behind: bool) -> Vec<(Entrance, Site)> {
+fn start_caddy(network: &mut Network, site: Site, is_behind: bool) -> Vec<(EdgeEndpoint, Site)> {
     let each = ROUTERS.into_iter().zip(NODES).zip(1..);
     let each = each.map(|(((router, port), host), number)| {
         let (mut cluster, name) = (empty(), format!("{router}.localhost"));
@@ -255,10 +263,14 @@ fn start_caddy(network: &mut Network, site: Site, is_behind: bool) -> Vec<(Entra
         });
         let path = format!("test/hosts/node-{number}/config/caddy-1/caddy/Caddyfile");
         let command = "caddy run --adapter caddyfile --config /etc/test.conf";
-        network.start(&pinned("caddy"), read(&compiled(&cluster), &path), command);
+        network.start(
+            &pinned_image("caddy"),
+            read(&compiled(&cluster), &path),
+            command,
+        );
         let address = format!("10.0.1.1{number}");
         (
-            Entrance {
+            EdgeEndpoint {
                 address,
                 port: 443,
                 name,
@@ -274,23 +286,23 @@ fn start_caddy(network: &mut Network, site: Site, is_behind: bool) -> Vec<(Entra
 fn no_request_without_credentials_reaches_a_guarded_handler() {
     use Rule::*;
     for seed in seeds() {
-        let (below, is_behind) = (&mut numbers(seed), seed % 2 == 1);
+        let (below, is_behind) = (&mut random_source(seed), seed % 2 == 1);
         let any = [NoRoute, Plain, Public, Public, Password, List, Denied];
         let sites = [
-            Site::USUAL,
-            Site::draw(&[Plain], &any, below),
-            Site::draw(&[Password, List], &any, below),
+            Site::DEFAULT,
+            Site::random(&[Plain], &any, below),
+            Site::random(&[Password, List], &any, below),
         ];
-        let mut of_caddy = Site::draw(&[Plain], &[NoRoute, Plain, Denied], below);
+        let mut of_caddy = Site::random(&[Plain], &[NoRoute, Plain, Denied], below);
         of_caddy.0[HANDLERS.len() - 2] = Denied;
         let mut network = routers();
-        let mut entrances = start_nginx(&mut network, sites, is_behind);
-        entrances.extend(start_caddy(&mut network, of_caddy, is_behind));
-        for ((entrance, site), at) in entrances.iter().zip(0..) {
-            entrance.assert_guarded(&network, *site, 100 * seed + at);
+        let mut endpoints = start_nginx(&mut network, sites, is_behind);
+        endpoints.extend(start_caddy(&mut network, of_caddy, is_behind));
+        for ((endpoint, site), at) in endpoints.iter().zip(0..) {
+            endpoint.assert_guarded(&network, *site, 100 * seed + at);
             if site.guards("/").is_empty() {
                 let headers = "CF-Connecting-IP: of-the-cdn\tForwarded: for=forged\tUpgrade: h2c";
-                let answer = entrance.request(&network, PROXY, &[format!("/x\t{headers}")]);
+                let answer = endpoint.request(&network, PROXY, &[format!("/x\t{headers}")]);
                 let arrived = ["of-the-cdn", "forged", "h2c"].map(|it| answer[0].contains(it));
                 assert_eq!(arrived, [is_behind, false, false], "{answer:?}");
             }

@@ -17,7 +17,7 @@ fn edge(network: &mut Network, edit: impl FnOnce(Nginx) -> Nginx) -> String {
         .on([NODE_1])
         .certificate(Certificate::new("shop").covers(NAME));
     cluster.add(edit(edge.serves(host)));
-    network.member(&compiled(&cluster), "edge-1", "")
+    network.start_member(&compiled(&cluster), "edge-1", "")
 }
 
 fn before_gunicorn(edit: impl FnOnce(Nginx) -> Nginx) -> (Network, String) {
@@ -107,16 +107,16 @@ fn five_releases_under_websockets_get_no_worker_killed() {
             }
         }
         drop(streams.stdin.take());
-        let said = streams.wait_with_output().unwrap();
+        let client_output = streams.wait_with_output().unwrap();
         let log = log(&edge);
         let ended = log.matches("memory is short").count();
         println!(
             "{ended} sets of workers ended early; {}",
-            String::from_utf8_lossy(&said.stdout)
+            String::from_utf8_lossy(&client_output.stdout)
         );
         assert!(
-            said.status.success() && !log.contains("on signal 9"),
-            "{said:?}\n{log}"
+            client_output.status.success() && !log.contains("on signal 9"),
+            "{client_output:?}\n{log}"
         );
     }
 }
@@ -127,6 +127,6 @@ fn twenty_releases_wait_for_no_stream_of_another_instance_and_fail_no_request() 
     let mut network = Network::new();
     let edge = edge(&mut network, |edge| edge);
     let mut python = network.inside("python3");
-    let said = output(python.args(["-B", "servers/edge/releases.py", &edge, "20"]));
-    println!("{said}");
+    let client_output = output(python.args(["-B", "servers/edge/releases.py", &edge, "20"]));
+    println!("{client_output}");
 }

@@ -60,7 +60,7 @@ struct ExistingObjects {
     /// Each schema has each of these.
     tables: Vec<String>,
     /// A role, a verb, a database, and a table of `public`.
-    by_hand: Vec<(&'static str, &'static str, &'static str, String)>,
+    manual_grants: Vec<(&'static str, &'static str, &'static str, String)>,
 }
 
 fn pick<T: Clone>(rng: &mut Rng, all: &[T]) -> T {
@@ -68,7 +68,7 @@ fn pick<T: Clone>(rng: &mut Rng, all: &[T]) -> T {
 }
 
 impl Description {
-    fn draw(rng: &mut Rng, has_all_databases: bool) -> Self {
+    fn random(rng: &mut Rng, has_all_databases: bool) -> Self {
         let application = pick(rng, &["app", "app", "web"]);
         let mut names = ROLES.to_vec();
         names.retain(|name| *name == application || rng.u8(..5) > 0);
@@ -166,7 +166,7 @@ impl Description {
     }
 
     /// Whether the role itself has this right, without its groups.
-    fn grants(&self, name: &str, verb: &str, database: &str, schema: &str) -> bool {
+    fn has_direct_grant(&self, name: &str, verb: &str, database: &str, schema: &str) -> bool {
         let mut scopes = self.roles.get(name).into_iter().flat_map(|it| &it.scopes);
         name == "pg_read_all_data" && verb == "SELECT"
             || scopes.any(|&(within, only, writes)| {
@@ -176,7 +176,7 @@ impl Description {
     }
 
     /// The lines that the probes should print.
-    fn allowed(&self, world: &ExistingObjects) -> BTreeSet<String> {
+    fn expected_probe_lines(&self, existing: &ExistingObjects) -> BTreeSet<String> {
         let mut lines = BTreeSet::new();
         for name in ROLES {
             for group in self.groups(name) {
@@ -188,18 +188,18 @@ impl Description {
                         lines.insert(format!("{name} checkpoints"));
                     }
                 }
-                for (role, verb, database, table) in &world.by_hand {
+                for (role, verb, database, table) in &existing.manual_grants {
                     let line = format!("{name} {verb} {database} public {table}");
                     lines.extend((*role == group).then_some(line));
                 }
                 let places = DATABASES.map(|database| SCHEMAS.map(|schema| (database, schema)));
                 for (database, schema) in places.concat() {
                     for verb in ["SELECT", "INSERT", "UPDATE", "DELETE", "ALTER", "CREATE"] {
-                        if world.owners[database] == group
-                            || self.grants(group, verb, database, schema)
+                        if existing.owners[database] == group
+                            || self.has_direct_grant(group, verb, database, schema)
                         {
                             let line = |table| format!("{name} {verb} {database} {schema} {table}");
-                            lines.extend(world.tables.iter().map(line));
+                            lines.extend(existing.tables.iter().map(line));
                         }
                     }
                 }
@@ -218,15 +218,15 @@ fn variable(name: &str, default: u64) -> u64 {
 fn each_user_can_do_exactly_what_the_last_description_allows() {
     let seed = variable("SEED", 1);
     let (mut rng, server) = (Rng::with_seed(seed), Server::start());
-    let (mut world, mut before) = (ExistingObjects::default(), None);
+    let (mut existing, mut before) = (ExistingObjects::default(), None);
     for step in 0..variable("STEPS", 12) {
-        let description = Description::draw(&mut rng, step == 0);
+        let description = Description::random(&mut rng, step == 0);
         description.apply(&server, step % 2 == 1);
-        world.owners.extend(&description.owners);
+        existing.owners.extend(&description.owners);
         // PostgreSQL merges a role's privileges with those that it gets as an owner.
-        let owners = &world.owners;
-        world
-            .by_hand
+        let owners = &existing.owners;
+        existing
+            .manual_grants
             .retain(|(role, _, database, _)| owners[database] != *role);
 
         // A migration adds tables, which only default privileges reach.
@@ -241,7 +241,7 @@ fn each_user_can_do_exactly_what_the_last_description_allows() {
             let statements = format!("SET ROLE {owner}; {schema} {}", tables.concat());
             server.run(database, &statements);
         }
-        world.tables.push(table);
+        existing.tables.push(table);
         if step == 0 {
             server.converge();
         }
@@ -251,19 +251,20 @@ fn each_user_can_do_exactly_what_the_last_description_allows() {
             pick(&mut rng, &["SELECT", "DELETE"]),
             pick(&mut rng, &DATABASES),
         );
-        if !description.grants(role, verb, database, "public") && owners[database] != role {
-            let table = pick(&mut rng, &world.tables);
+        if !description.has_direct_grant(role, verb, database, "public") && owners[database] != role
+        {
+            let table = pick(&mut rng, &existing.tables);
             server.run(database, &format!("GRANT {verb} ON {table} TO {role}"));
-            world.by_hand.push((role, verb, database, table));
+            existing.manual_grants.push((role, verb, database, table));
         }
 
         let found = DATABASES.map(|database| server.run(database, PROBE));
         let found = [found.join("\n"), server.run("postgres", ATTRIBUTES)].join("\n");
         let found = BTreeSet::from_iter(found.lines().map(str::to_owned));
-        let allowed = description.allowed(&world);
+        let allowed = description.expected_probe_lines(&existing);
         assert!(
             found == allowed,
-            "seed {seed}, step {step}\nbefore: {before:?}\nnow: {description:?}\n{world:?}\nwrongly allowed: {:?}\nwrongly refused: {:?}",
+            "seed {seed}, step {step}\nbefore: {before:?}\nnow: {description:?}\n{existing:?}\nwrongly allowed: {:?}\nwrongly refused: {:?}",
             Vec::from_iter(found.difference(&allowed)),
             Vec::from_iter(allowed.difference(&found)),
         );

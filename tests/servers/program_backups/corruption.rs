@@ -16,7 +16,7 @@ fn the_last_tested_backup_stays_while_restore_tests_fail() {
         // Backups are dated to the second.
         std::thread::sleep(Duration::from_secs(1));
         repository.check("one", &["copy", "shelf"], "is backed up");
-        repository.moments("one")
+        repository.restore_points("one")
     };
     let tested = copy().remove(0);
     repository.check("one", &["try", "shelf"], "passed");

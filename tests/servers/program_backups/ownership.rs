@@ -39,8 +39,8 @@ fn only_one_target_writes_to_a_bucket() {
     for args in [&["check"][..], &["copy", "shelf"], &["forget", "other"]] {
         k3s.check("one", args, refused);
     }
-    k3s.renew("one");
-    assert_eq!(k3s.moments("one").len(), 1);
+    k3s.rotate_passphrase("one");
+    assert_eq!(k3s.restore_points("one").len(), 1);
     k3s.check("one", &["restore", "shelf", "--yes"], "restored into shelf");
     second_repository(&hosts, &store, "hosts").check("one", &["check"], "backups can be kept");
 
@@ -88,9 +88,9 @@ fn the_repository_of_another_target_receives_no_wal() {
     fs::write(folder.join("backups.sh"), script).unwrap();
     let mut serve = k3s.command("one", &[]);
     let mut serve = serve.stdout(Stdio::piped()).spawn().unwrap();
-    let mut said = String::new();
+    let mut output_text = String::new();
     let mut output = BufReader::new(serve.stdout.take().unwrap());
-    output.read_line(&mut said).unwrap();
+    output.read_line(&mut output_text).unwrap();
     let listens_within = |seconds| {
         let end = Instant::now() + Duration::from_secs(seconds);
         while Instant::now() < end && TcpStream::connect(address).is_err() {
@@ -105,7 +105,10 @@ fn the_repository_of_another_target_receives_no_wal() {
     let ended = kill.args(["-c", &format!("kill {}", serve.id())]).status();
     assert!(ended.unwrap().success());
     serve.wait().unwrap();
-    assert!(said.contains("belong to target hosts, so"), "{said}");
+    assert!(
+        output_text.contains("belong to target hosts, so"),
+        "{output_text}"
+    );
     assert_eq!((before, after), (false, true));
 }
 

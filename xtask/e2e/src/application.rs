@@ -11,24 +11,24 @@ use lurus_spec::plan::Tls;
 use tokio_postgres::Config;
 
 use crate::env_file::EnvFile;
-use crate::files::sorted;
+use crate::files::sorted_entries;
 
 /// The beginning of a PostgreSQL connection string.
 const SCHEME: &str = "postgresql://";
 
 /// The connection strings of all applications, in the order of the files, without duplicates. Errors do not quote a string,
 /// because it contains a password.
-pub fn postgres(directory: &Path, secrets: &EnvFile) -> Result<Vec<Config>> {
+pub fn postgres_connections(directory: &Path, secrets: &EnvFile) -> Result<Vec<Config>> {
     let mut seen = BTreeSet::new();
     let mut found = Vec::new();
-    for file in files(directory)? {
+    for file in env_files(directory)? {
         let text = crate::files::read(&file)?;
         let what = || format!("in {}", file.display());
         let values = EnvFile::parse(&text).with_context(what)?;
-        for (name, value) in values.filled(secrets, |text| text.starts_with(SCHEME))? {
-            let value = resolved(value, &text);
+        for (name, value) in values.expanded_variables(secrets, |text| text.starts_with(SCHEME))? {
+            let value = resolve_hosts(value, &text);
             if seen.insert(value.clone()) {
-                let config = understood(&value).parse::<Config>();
+                let config = to_client_syntax(&value).parse::<Config>();
                 found.push(config.with_context(|| format!("{name} in {}", file.display()))?);
             }
         }
@@ -37,7 +37,7 @@ pub fn postgres(directory: &Path, secrets: &EnvFile) -> Result<Vec<Config>> {
 }
 
 /// A connection string with addresses instead of host names, as the comments of its file give them.
-fn resolved(dsn: String, file: &str) -> String {
+fn resolve_hosts(dsn: String, file: &str) -> String {
     let entries = file.lines();
     let entries = entries.filter_map(|line| line.strip_prefix("# /etc/hosts: ")?.split_once(' '));
     entries.fold(dsn, |dsn, (address, name)| {
@@ -47,19 +47,19 @@ fn resolved(dsn: String, file: &str) -> String {
 }
 
 /// A connection string in the words of this client, which always verifies the name, and finds the authority by itself.
-fn understood(dsn: &str) -> String {
+fn to_client_syntax(dsn: &str) -> String {
     let dsn = dsn.replace(&format!("&sslrootcert={}", Tls::AUTHORITY), "");
     dsn.replace("sslmode=verify-full", "sslmode=require")
 }
 
 /// The env files in `directory` itself and in each host's folder below it.
-fn files(directory: &Path) -> Result<Vec<PathBuf>> {
+fn env_files(directory: &Path) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
-    let folders = sorted(directory)?;
+    let folders = sorted_entries(directory)?;
     for folder in folders.into_iter().chain([directory.to_owned()]) {
         let connections = folder.join("connections");
         if connections.is_dir() {
-            files.extend(sorted(&connections)?);
+            files.extend(sorted_entries(&connections)?);
         }
     }
     files.retain(|file| file.extension().is_some_and(|kind| kind == "env"));

@@ -25,7 +25,7 @@ struct Instance {
 }
 
 /// The number of instances that every member lists as passing. They have to be the instances of the contract that are started.
-pub(crate) async fn listed(
+pub(crate) async fn count_passing_instances(
     consul: &Consul,
     trust: &ClusterCa,
     has: impl Fn(&str) -> bool,
@@ -34,12 +34,12 @@ pub(crate) async fn listed(
     for member in consul.members.iter().filter(|member| has(&member.service)) {
         count = 0;
         let client = trust.http(member.address.socket(), consul.tls)?;
-        for (name, placed) in &consul.services {
-            let placed = placed.iter().map(String::as_str);
-            let wanted: BTreeSet<&str> = placed.filter(|service| has(service)).collect();
+        for (name, expected_members) in &consul.services {
+            let expected_members = expected_members.iter().map(String::as_str);
+            let wanted: BTreeSet<&str> = expected_members.filter(|service| has(service)).collect();
             let path = format!("/v1/health/service/{name}?passing");
-            let answer: Vec<ServiceEntry> = client.json(&path).await?;
-            let passing = passing(&answer);
+            let answer: Vec<ServiceEntry> = client.get_json(&path).await?;
+            let passing = passing_members(&answer);
             ensure!(
                 passing == wanted,
                 "{} lists {passing:?} for {name}, but {wanted:?} are started",
@@ -52,7 +52,7 @@ pub(crate) async fn listed(
 }
 
 /// The members that an answer lists.
-fn passing(answer: &[ServiceEntry]) -> BTreeSet<&str> {
+fn passing_members(answer: &[ServiceEntry]) -> BTreeSet<&str> {
     let listed = answer.iter();
     let members = listed.filter_map(|listed| listed.service.meta.get("member"));
     members.map(String::as_str).collect()
@@ -70,6 +70,6 @@ mod tests {
             "Checks": [{"CheckID": "service:pg-primary:haproxy-1", "Status": "passing"}]}]"#,
         )
         .unwrap();
-        assert_eq!(passing(&answer), BTreeSet::from(["haproxy-1"]));
+        assert_eq!(passing_members(&answer), BTreeSet::from(["haproxy-1"]));
     }
 }

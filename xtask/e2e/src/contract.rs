@@ -406,7 +406,7 @@ impl Clients {
             https.members.truncate(1);
             for member in &mut https.members {
                 member.service = "the virtual address".to_owned();
-                member.address = member.address.moved_to(address);
+                member.address = member.address.with_ip(address);
             }
         }
     }
@@ -441,7 +441,7 @@ mod tests {
         "user": "lurus", "password_env": "NATS_LURUS_PASSWORD", "stream": "ORDERS", "subject": "orders.e2e", "replicas": 3}]}"#;
 
     /// The example of the module's documentation.
-    fn documented() -> String {
+    fn documented_example() -> String {
         let lines = include_str!("contract.rs").lines();
         let lines = lines.skip_while(|line| *line != "//! ```json").skip(1);
         let lines = lines.take_while(|line| *line != "//! ```");
@@ -450,7 +450,7 @@ mod tests {
 
     #[test]
     fn the_documented_example_is_read() {
-        let clients = Clients::parse(&documented(), "minimal").unwrap();
+        let clients = Clients::parse(&documented_example(), "minimal").unwrap();
         let address = clients.postgres[0].write[1].address;
         assert_eq!(address.to_string(), "127.0.0.1:5010");
         let address = clients.redis_cluster[0].members[1].address;
@@ -472,7 +472,7 @@ mod tests {
     #[test]
     fn a_contract_that_cannot_be_tested_is_refused() {
         let other = NATS.replace("minimal", "big");
-        let twice = documented().replace(r#""component": "etcd""#, r#""component": "pg""#);
+        let twice = documented_example().replace(r#""component": "etcd""#, r#""component": "pg""#);
         for (text, refusal) in [
             (NATS.replace("jetstream", "kafka"), "unknown field `kafka`"),
             (other, "describes cluster `big`, not `minimal`"),

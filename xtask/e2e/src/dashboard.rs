@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use serde_json::Value;
 
-use crate::files::sorted;
+use crate::files::sorted_entries;
 
 /// The query of one panel.
 #[derive(Debug, PartialEq, Eq)]
@@ -21,22 +21,22 @@ pub(crate) struct Panel {
 /// The panels of all dashboards below a folder: of each JSON file that has panels.
 pub(crate) fn panels(folder: &Path) -> Result<Vec<Panel>> {
     let mut panels = Vec::new();
-    for file in files(&folder.join("config"))? {
+    for file in json_files(&folder.join("config"))? {
         let text = super::files::read(&file)?;
         let json: Value = serde_json::from_str(&text)
             .with_context(|| format!("{} is not valid JSON", file.display()))?;
         let name = file.file_stem().unwrap_or_default().to_string_lossy();
-        collect(&json["panels"], &name, &mut panels);
+        collect_queries(&json["panels"], &name, &mut panels);
     }
     Ok(panels)
 }
 
 /// All JSON files below a folder, sorted.
-fn files(folder: &Path) -> Result<Vec<PathBuf>> {
+fn json_files(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut found = Vec::new();
-    for path in sorted(folder)? {
+    for path in sorted_entries(folder)? {
         if path.is_dir() {
-            found.extend(files(&path)?);
+            found.extend(json_files(&path)?);
         } else if path.extension().is_some_and(|kind| kind == "json") {
             found.push(path);
         }
@@ -45,22 +45,22 @@ fn files(folder: &Path) -> Result<Vec<PathBuf>> {
 }
 
 /// Adds the queries of panels. A row contains panels of its own.
-fn collect(panels: &Value, dashboard: &str, found: &mut Vec<Panel>) {
+fn collect_queries(panels: &Value, dashboard: &str, found: &mut Vec<Panel>) {
     for panel in panels.as_array().into_iter().flatten() {
         let title = panel["title"].as_str().unwrap_or_default();
         for target in panel["targets"].as_array().into_iter().flatten() {
             found.extend(target["expr"].as_str().map(|expression| Panel {
                 description: format!("the panel {title:?} of {dashboard}"),
-                expression: filled(expression),
+                expression: substitute_variables(expression),
             }));
         }
-        collect(&panel["panels"], dashboard, found);
+        collect_queries(&panel["panels"], dashboard, found);
     }
 }
 
 /// The expression with a value in place of each variable, as Grafana fills them in: a time for its built-in variables, and
 /// everything for variables whose value the reader selects.
-fn filled(expression: &str) -> String {
+fn substitute_variables(expression: &str) -> String {
     let mut parts = expression.split('$');
     let mut filled = parts.next().unwrap_or_default().to_owned();
     for part in parts {
@@ -99,7 +99,7 @@ mod tests {
             (r#"x{a=~"5..$"}"#, r#"x{a=~"5..$"}"#),
             ("sum(x)", "sum(x)"),
         ] {
-            assert_eq!(filled(drawn), sent);
+            assert_eq!(substitute_variables(drawn), sent);
         }
     }
 
@@ -111,7 +111,7 @@ mod tests {
         )
         .unwrap();
         let mut found = Vec::new();
-        collect(&json, "pg", &mut found);
+        collect_queries(&json, "pg", &mut found);
         let expected = [("a", "x"), ("a", "y"), ("b", "z")].map(|(title, query)| Panel {
             description: format!("the panel {title:?} of pg"),
             expression: query.to_owned(),

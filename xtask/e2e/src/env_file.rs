@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail, ensure};
-use lurus_spec::text_file::{Dialect, variables};
+use lurus_spec::text_file::{Dialect, parse_variables};
 
 /// The variables of an env file.
 pub struct EnvFile(BTreeMap<String, String>);
@@ -14,8 +14,8 @@ impl EnvFile {
     /// Reads it as Compose does. A value with escapes stays as it is written, and [`Self::get`] refuses it.
     pub fn parse(text: &str) -> Result<Self> {
         let mut values = BTreeMap::new();
-        let written = variables(text, Dialect::Verbatim);
-        for ((number, read), (_, written)) in variables(text, Dialect::Quoted).zip(written) {
+        let written = parse_variables(text, Dialect::Verbatim);
+        for ((number, read), (_, written)) in parse_variables(text, Dialect::Quoted).zip(written) {
             let Some((name, value)) = read.or(written) else {
                 bail!("line {number} of the env file is not of the form NAME=value");
             };
@@ -41,7 +41,7 @@ impl EnvFile {
     }
 
     /// The variables whose value matches `wanted`, sorted by name. `${NAME}` is replaced with the value in `secrets`.
-    pub fn filled<'a>(
+    pub fn expanded_variables<'a>(
         &'a self,
         secrets: &EnvFile,
         wanted: impl Fn(&str) -> bool,
@@ -105,10 +105,13 @@ mod tests {
         let file = EnvFile::parse(text).unwrap();
         let dsns = |text: &str| text.starts_with("postgresql://");
         assert_eq!(
-            file.filled(&secrets, dsns).unwrap(),
+            file.expanded_variables(&secrets, dsns).unwrap(),
             [("DSN", "postgresql://app:hunter2@db:5432/orders".to_owned())]
         );
-        let why = file.filled(&secrets, |_| true).unwrap_err().to_string();
+        let why = file
+            .expanded_variables(&secrets, |_| true)
+            .unwrap_err()
+            .to_string();
         assert!(why.contains("no value for LATER"), "{why}");
     }
 }

@@ -9,7 +9,7 @@ pub fn read(path: &Path) -> Result<String> {
 }
 
 /// The files and folders in a folder, sorted.
-pub fn sorted(directory: &Path) -> Result<Vec<PathBuf>> {
+pub fn sorted_entries(directory: &Path) -> Result<Vec<PathBuf>> {
     // A path without a folder is in the current folder.
     let directory = match directory.as_os_str().is_empty() {
         true => Path::new("."),

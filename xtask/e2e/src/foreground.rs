@@ -4,7 +4,7 @@
 
 /// A command that runs `line`, which starts a member of `project`, and stops this member as soon as it has printed `text`. It fails
 /// if the text does not come. Ctrl-C, which an operator would press, only reaches a member through a terminal.
-pub fn ended(line: &str, text: &str, project: &str) -> String {
+pub fn run_until_printed(line: &str, text: &str, project: &str) -> String {
     let project_filter = format!("--filter label=com.docker.compose.project={project}");
     let members =
         format!("docker ps --quiet {project_filter} --filter label=com.docker.compose.oneoff=True");
@@ -31,7 +31,7 @@ mod tests {
         let folder = tempfile::tempdir()?;
         let engine =
             "docker() { case $1 in ps) echo etcd-1 ;; stop) echo \"$2\" | tee stopped ;; esac; }";
-        let line = ended(member, "ready to serve", "e2e");
+        let line = run_until_printed(member, "ready to serve", "e2e");
         let mut command = Command::new("sh");
         command
             .args(["-ec", &format!("{engine}\n{line}")])

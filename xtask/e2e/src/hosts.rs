@@ -31,13 +31,13 @@ use lurus_spec::plan::{Plan, Platform as _};
 use lurus_spec::targets::hosts::Hosts;
 
 pub(crate) use self::change::keep_older_encryption;
-use self::change::{Change, GeneratedCluster, changed, upgraded};
+use self::change::{Change, GeneratedCluster, prepare_upgrade, prepare_value_change};
 use self::fault::Fault;
 use self::injection::Failure;
 use self::runbook::SshShell;
-use self::site::{CLIENT, Site, named};
+use self::site::{CLIENT_HOST, Site, host_argument};
 use self::subset::ComponentSubset;
-use crate::arguments::{ON_HOST, rest};
+use crate::arguments::{ON_HOST_ARG, parse_trailing_args};
 use crate::compose::{ContainerExec, Project, SkippedService};
 use crate::contract::Clients;
 use crate::env_file::EnvFile;
@@ -49,7 +49,7 @@ use crate::local_test::Limits;
 use crate::provisioner::{self, Provisioner};
 use crate::remote::{self, AgentConfig, AgentRequest, ListedLane, RemoteLane};
 use crate::results::Results;
-use crate::service::postgres::RECONNECTING;
+use crate::service::postgres::RECONNECTING_SUFFIX;
 use crate::service::{self, LaneSpec, Service, Victim, Writer};
 use crate::wait::{self, INTERVAL};
 
@@ -85,18 +85,18 @@ pub(crate) struct Options {
 }
 
 /// The compose file of a host.
-const COMPOSE: &str = "docker-compose.yml";
+const COMPOSE_FILE: &str = "docker-compose.yml";
 
 /// The folder of the files that the operator provides.
-const PROVIDED: &str = "provided";
+const PROVIDED_DIR: &str = "provided";
 
 /// Runs the test and prints the result. It fails only when the run cannot start. Later errors are reported as failed checks.
 pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Arguments) -> Result<bool> {
-    let options: Options = rest(arguments);
+    let options: Options = parse_trailing_args(arguments);
     let plan = compiled.plans.get(Hosts.name());
     let plan = plan.with_context(|| format!("{} is not compiled for hosts", compiled.name))?;
-    let part = ComponentSubset::new(plan, &arguments.only)?;
-    let site = Site::new(plan, &part)?;
+    let subset = ComponentSubset::new(plan, &arguments.only)?;
+    let site = Site::new(plan, &subset)?;
     let program = match &arguments.hosts {
         Some(Some(program)) => program.canonicalize_utf8()?.into_std_path_buf(),
         Some(None) | None => provisioner::built_in()?,
@@ -117,38 +117,39 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
     today.share_secrets(&folder)?;
     // An upgrade and a changed value recreate members in the same way, so only one of them is tested.
     let (first, change) = if let Some(from) = &arguments.from {
-        let from = from.join(compiled.known_as()).join(Hosts.name());
+        let from = from.join(compiled.deployed_name()).join(Hosts.name());
         let older = root.join("older");
-        let change = upgraded(today, plan, &from, &older)?;
+        let change = prepare_upgrade(today, plan, &from, &older)?;
         (InitialFiles::Older(older), Some(change))
-    } else if options.partial.is_none() && part.has(files.change().component) {
-        let change = changed(&today, compiled, plan, &root.join("changed"))?;
-        (InitialFiles::Today(today), change)
+    } else if options.partial.is_none() && subset.has(files.change().component) {
+        let change = prepare_value_change(&today, compiled, plan, &root.join("changed"))?;
+        (InitialFiles::Current(today), change)
     } else {
-        (InitialFiles::Today(today), None)
+        (InitialFiles::Current(today), None)
     };
-    part.cut(&root, &folder)?;
+    subset.remove_other_components(&root, &folder)?;
     images::build(&root)?;
 
     let clients = Clients::parse(
         &read(folder.join("clients.json").as_ref())?,
-        compiled.known_as(),
+        compiled.deployed_name(),
     )?;
     clients.ensure_not_empty()?;
     // The agents on the hosts run this same program. This link leads to it even if cargo has replaced its file in the meantime.
-    std::fs::copy("/proc/self/exe", folder.join(AGENT)).context("cannot copy this program")?;
+    std::fs::copy("/proc/self/exe", folder.join(AGENT_BINARY))
+        .context("cannot copy this program")?;
     let secrets = EnvFile::parse(&read(folder.join(".env").as_ref())?)?;
     let mut field = HostsTest {
         services: service::services(&clients, &secrets, folder.as_ref(), OBSERVER)?,
-        shell: SshShell::new(root.join(TOOLS), &program).await?,
+        shell: SshShell::new(root.join(TOOLS_DIR), &program).await?,
         program: Provisioner(program.clone()),
-        unseen: options.unseen.iter().cloned().collect(),
+        unchecked_services: options.unseen.iter().cloned().collect(),
         virtual_addresses: clients.floating.values().flatten().copied().collect(),
-        cluster: compiled.known_as().to_owned(),
+        cluster: compiled.deployed_name().to_owned(),
         described: described()?,
-        files: files.at(root.join("today/generated")),
+        files: files.with_output_dir(root.join("today/generated")),
         plan: plan.clone(),
-        part,
+        subset,
         folder,
         options,
         clients,
@@ -157,19 +158,19 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
         projects: BTreeMap::new(),
         lanes: Vec::new(),
         roles: Vec::new(),
-        score: Results::default(),
+        results: Results::default(),
     };
     let outcome = interruptible(field.run(first, change)).await;
     if let Err(why) = outcome {
-        field.score.abort(&why);
+        field.results.abort(&why);
     }
     field
-        .score
-        .print(field.lanes.iter().filter_map(Lane::writes));
-    if !field.score.failed.is_empty() {
+        .results
+        .print(field.lanes.iter().filter_map(Lane::results_row));
+    if !field.results.failed.is_empty() {
         for (host, project) in &field.projects {
             eprintln!("{host}:");
-            project.autopsy(&[]).await;
+            project.print_diagnostics(&[]).await;
         }
     }
     if field.options.keep {
@@ -178,28 +179,28 @@ pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Argument
     } else {
         eprintln!("removing the hosts and their disks");
         if let Err(why) = field.program.call(&["down"]).await {
-            field.score.abort(&why);
+            field.results.abort(&why);
         }
     }
-    field.score.has_passed()
+    field.results.print_verdict()
 }
 
 /// The name of the driver itself as a writer. It does not write.
 const OBSERVER: &str = "driver";
 
 /// The folder with tools for the runbook's commands.
-const TOOLS: &str = "tools";
+const TOOLS_DIR: &str = "tools";
 
 /// The name of this program in the folder that the hosts can read.
-const AGENT: &str = "lurus-e2e";
+const AGENT_BINARY: &str = "lurus-e2e";
 
 /// The time limit for setting up a host.
-const SET_UP: Duration = Duration::from_secs(60);
+const SETUP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// What the hosts start with.
 #[expect(clippy::large_enum_variant, reason = "there is only one")]
 enum InitialFiles {
-    Today(GeneratedCluster),
+    Current(GeneratedCluster),
     /// The folder with the older files of each host.
     Older(Utf8PathBuf),
 }
@@ -212,14 +213,14 @@ struct HostsTest {
     files: Files,
     plan: Plan,
     /// The components that are started.
-    part: ComponentSubset,
+    subset: ComponentSubset,
     /// The folder that the hosts can read.
     root: Utf8PathBuf,
     /// The folder in it with what clients know.
     folder: Utf8PathBuf,
     options: Options,
     /// Services whose ports the test does not check.
-    unseen: BTreeSet<String>,
+    unchecked_services: BTreeSet<String>,
     program: Provisioner,
     clients: Clients,
     site: Site,
@@ -232,7 +233,7 @@ struct HostsTest {
     lanes: Vec<Lane>,
     /// For each service, the initial addresses of the roles that an operator moves back after a failure.
     roles: Vec<Vec<SocketAddr>>,
-    score: Results,
+    results: Results,
 }
 
 /// The engines of all hosts, to run a command in a container on any host.
@@ -240,7 +241,7 @@ struct DockerHosts<'a>(&'a BTreeMap<String, Project>);
 
 impl ContainerExec for DockerHosts<'_> {
     async fn exec(&self, service: &str, command: &[String]) -> Result<String> {
-        let project = self.0.values().find(|project| project.has(service));
+        let project = self.0.values().find(|project| project.has_service(service));
         let project = project.with_context(|| format!("no host runs {service}"))?;
         project.exec(service, command).await
     }
@@ -261,18 +262,19 @@ impl HostsTest {
             self.scan_ports().await?;
         }
         self.open_lanes().await?;
-        let post = self.first_post(None)?;
-        for place in 0..self.services.len() {
-            let roles = remote::request_once(&post, &AgentRequest::Roles(place)).await?;
+        let agent_config = self.first_agent_config(None)?;
+        for service_index in 0..self.services.len() {
+            let roles =
+                remote::request_once(&agent_config, &AgentRequest::Roles(service_index)).await?;
             self.roles.push(roles);
         }
         if let Some(change) = change {
-            self.make(&change).await?;
+            self.apply_change(&change).await?;
             self.scan_ports().await?;
         }
         if let Some(named) = self.options.partial.clone() {
             return self
-                .fail_in_parts(if named.is_empty() {
+                .run_partial_failures(if named.is_empty() {
                     Failure::value_variants()
                 } else {
                     &named
@@ -288,7 +290,7 @@ impl HostsTest {
         };
         for host in hosts {
             for fault in [Fault::Disconnected, Fault::Killed] {
-                self.lose(&host, fault).await?;
+                self.fail_host(&host, fault).await?;
             }
         }
         Ok(())
@@ -301,19 +303,23 @@ impl HostsTest {
         let step = "first start";
         let start = Instant::now();
         let folder = self.root.as_std_path();
-        let hosts = self.site.hosts.iter().map(|(name, own)| named(name, own));
+        let hosts = self
+            .site
+            .hosts
+            .iter()
+            .map(|(name, own)| host_argument(name, own));
         let hosts: Vec<String> = hosts.collect();
         self.program.up(&[], folder, &hosts).await?;
-        let client = named(CLIENT, &self.site.client);
+        let client = host_argument(CLIENT_HOST, &self.site.client);
         self.program.up(&["--bare"], folder, &[client]).await?;
         let event = "the hosts are running";
-        self.score.record_event(step, event, start, SET_UP);
+        self.results.record_event(step, event, start, SETUP_TIMEOUT);
 
         eprintln!("starting the members");
         let start = Instant::now();
-        let bound = self.options.bounds.up;
+        let timeout = self.options.bounds.up;
         match first {
-            InitialFiles::Today(today) => {
+            InitialFiles::Current(today) => {
                 self.roll_out(today).await?;
                 self.check_components().await;
             }
@@ -321,18 +327,21 @@ impl HostsTest {
         }
         for (host, project) in &self.projects {
             let what = format!("{host} is ready");
-            wait::until(&what, bound, INTERVAL, async || project.all_ready().await).await?;
+            wait::until(&what, timeout, INTERVAL, async || {
+                project.ensure_all_ready().await
+            })
+            .await?;
         }
         let event = "every service is ready";
-        self.score.record_event(step, event, start, bound);
-        let left = bound.saturating_sub(start.elapsed());
+        self.results.record_event(step, event, start, timeout);
+        let left = timeout.saturating_sub(start.elapsed());
         self.wait_healthy(left, None).await?;
         let event = "every member has joined and is up to date";
-        self.score.record_event(step, event, start, bound);
+        self.results.record_event(step, event, start, timeout);
         let title = "each host starts from its own folder";
-        self.score.check("", title, Ok(()));
-        let left = bound.saturating_sub(start.elapsed());
-        self.await_holder(left, None).await.map(drop)
+        self.results.check("", title, Ok(()));
+        let left = timeout.saturating_sub(start.elapsed());
+        self.await_vip_holder(left, None).await.map(drop)
     }
 
     /// Reads the services of each host from its compose file, below this folder.
@@ -342,16 +351,16 @@ impl HostsTest {
             let mut project = Project::open(
                 self.program.docker(host),
                 self.plan.identity().project(),
-                vec![folder.join(COMPOSE)],
+                vec![folder.join(COMPOSE_FILE)],
                 folder.join(".env"),
                 &self.clients.groups,
             )
             .await?;
             for SkippedService { service, image } in project.skip_unavailable_images().await? {
                 let known = self.projects.get(host);
-                if known.is_none_or(|known| known.has(&service)) {
+                if known.is_none_or(|known| known.has_service(&service)) {
                     let why = format!("image {image} is not available");
-                    self.score.leave_out(&service, &why);
+                    self.results.record_skip(&service, &why);
                 }
             }
             self.projects.insert(host.clone(), project);
@@ -366,25 +375,25 @@ impl HostsTest {
         let units = services.map(|service| format!(" && systemctl start {}", service.unit));
         let units: String = units.collect();
         let line = format!("ssh {host} 'systemctl start nftables && sysctl --system{units}'");
-        self.shell.types(&line).await.map(drop)
+        self.shell.run_command(&line).await.map(drop)
     }
 
     /// Uses every service once: data services from a host, the edge from outside through the virtual address.
     async fn exercise(&mut self) -> Result<()> {
         eprintln!("using every service once");
-        for (place, service) in self.services.iter().enumerate() {
-            let post = match service {
-                Service::Https(_) => self.client_post(),
+        for (service_index, service) in self.services.iter().enumerate() {
+            let agent_config = match service {
+                Service::Https(_) => self.client_agent_config(),
                 Service::Postgres(_)
                 | Service::RedisCluster(_)
                 | Service::JetStream(_)
-                | Service::Etcd(_) => self.first_post(None)?,
+                | Service::Etcd(_) => self.first_agent_config(None)?,
             };
             let steps: Vec<(String, Option<String>)> =
-                remote::request_once(&post, &AgentRequest::Exercise(place)).await?;
+                remote::request_once(&agent_config, &AgentRequest::Exercise(service_index)).await?;
             for (title, fault) in steps {
                 let outcome = fault.map_or(Ok(()), |why| Err(anyhow!(why)));
-                self.score.check(service.component(), &title, outcome);
+                self.results.check(service.component(), &title, outcome);
             }
         }
         Ok(())
@@ -392,50 +401,54 @@ impl HostsTest {
 
     /// Opens a lane for each path to each service, from every host and from outside.
     async fn open_lanes(&mut self) -> Result<()> {
-        let posts = self.site.hosts.keys().map(|host| self.post(host));
-        for post in posts.chain([self.client_post()]).collect::<Vec<_>>() {
-            let listed: Vec<ListedLane> = remote::request_once(&post, &AgentRequest::Lanes).await?;
+        let agent_configs = self.site.hosts.keys().map(|host| self.agent_config(host));
+        for agent_config in agent_configs
+            .chain([self.client_agent_config()])
+            .collect::<Vec<_>>()
+        {
+            let listed: Vec<ListedLane> =
+                remote::request_once(&agent_config, &AgentRequest::Lanes).await?;
             for listed in listed {
-                if listed.key.ends_with(RECONNECTING) && self.options.partial.is_none() {
+                if listed.key.ends_with(RECONNECTING_SUFFIX) && self.options.partial.is_none() {
                     continue;
                 }
-                let place = listed.place;
-                let offer = LaneSpec {
+                let service_index = listed.place;
+                let lane_spec = LaneSpec {
                     key: listed.key.clone(),
-                    title: format!("{}: {}", post.host, listed.title),
+                    title: format!("{}: {}", agent_config.host, listed.title),
                     address: None,
                     writer: Writer::Remote(RemoteLane {
-                        post: post.clone(),
+                        agent_config: agent_config.clone(),
                         listed,
                         agent: None,
                     }),
                 };
-                let mut lane = Lane::new(offer, place);
+                let mut lane = Lane::new(lane_spec, service_index);
                 if self.options.partial.is_some() {
                     // They write for most of an hour.
                     lane.interval = Duration::from_millis(500);
                 }
-                lane.post = Some(post.clone());
+                lane.agent_config = Some(agent_config.clone());
                 self.lanes.push(lane);
             }
         }
         Ok(())
     }
 
-    /// Waits until every member of every service has joined and is up to date, without asking `away`.
-    async fn wait_healthy(&self, bound: Duration, away: Option<&str>) -> Result<()> {
+    /// Waits until every member of every service has joined and is up to date, without asking `down_host`.
+    async fn wait_healthy(&self, timeout: Duration, down_host: Option<&str>) -> Result<()> {
         let start = Instant::now();
-        let post = self.first_post(away)?;
-        for (place, service) in self.services.iter().enumerate() {
+        let agent_config = self.first_agent_config(down_host)?;
+        for (service_index, service) in self.services.iter().enumerate() {
             let component = service.component();
             let what = format!("{component}: every member has joined and is up to date");
-            let left = bound.saturating_sub(start.elapsed());
+            let left = timeout.saturating_sub(start.elapsed());
             wait::until(&what, left, INTERVAL, async || match service {
                 Service::Postgres(_) | Service::Etcd(_) => {
                     service.check_healthy(&DockerHosts(&self.projects)).await
                 }
                 Service::RedisCluster(_) | Service::JetStream(_) => {
-                    remote::request_once(&post, &AgentRequest::Whole(place)).await
+                    remote::request_once(&agent_config, &AgentRequest::Whole(service_index)).await
                 }
                 Service::Https(_) => Ok(()),
             })
@@ -446,12 +459,12 @@ impl HostsTest {
 
     /// The roles that a host currently has, such as `leader of pg`.
     async fn roles(&self, host: &str) -> Result<Vec<String>> {
-        let post = self.first_post(None)?;
+        let agent_config = self.first_agent_config(None)?;
         let mut roles = Vec::new();
-        for (place, service) in self.services.iter().enumerate() {
-            let victim = self.leader(&post, place, service).await?;
-            let here = |victim: &Victim| self.is_on(host, victim);
-            roles.extend(victim.filter(here).map(|victim| victim.role));
+        for (service_index, service) in self.services.iter().enumerate() {
+            let victim = self.leader(&agent_config, service_index, service).await?;
+            let is_on_this_host = |victim: &Victim| self.is_on_host(host, victim);
+            roles.extend(victim.filter(is_on_this_host).map(|victim| victim.role));
         }
         Ok(roles)
     }
@@ -459,8 +472,8 @@ impl HostsTest {
     /// The current leader of a service.
     async fn leader(
         &self,
-        post: &AgentConfig,
-        place: usize,
+        agent_config: &AgentConfig,
+        service_index: usize,
         service: &Service,
     ) -> Result<Option<Victim>> {
         Ok(match service {
@@ -468,27 +481,27 @@ impl HostsTest {
                 service.leader(&DockerHosts(&self.projects)).await?
             }
             Service::RedisCluster(_) | Service::JetStream(_) => {
-                remote::request_once(post, &AgentRequest::Leader(place)).await?
+                remote::request_once(agent_config, &AgentRequest::Leader(service_index)).await?
             }
             Service::Https(_) => None,
         })
     }
 
     /// Whether a member runs on a host.
-    fn is_on(&self, host: &str, victim: &Victim) -> bool {
+    fn is_on_host(&self, host: &str, victim: &Victim) -> bool {
         let project = self.projects.get(host);
-        project.is_some_and(|project| project.has(&victim.service))
+        project.is_some_and(|project| project.has_service(&victim.service))
     }
 
-    /// The hosts that have the virtual address, except `away`.
-    async fn holders(&self, away: Option<&str>) -> Result<Vec<String>> {
+    /// The hosts that have the virtual address, except `down_host`.
+    async fn vip_holders(&self, down_host: Option<&str>) -> Result<Vec<String>> {
         let mut holders = Vec::new();
         let hosts = self.site.hosts.keys();
-        for host in hosts.filter(|host| Some(host.as_str()) != away) {
+        for host in hosts.filter(|host| Some(host.as_str()) != down_host) {
             let addresses = ["ip", "-o", "-4", "addr", "show"];
             let printed = self.program.exec(host, &addresses).await?;
             let mut addresses = self.virtual_addresses.iter();
-            if addresses.any(|address| has(&printed, *address)) {
+            if addresses.any(|address| has_address(&printed, *address)) {
                 holders.push(host.clone());
             }
         }
@@ -496,14 +509,18 @@ impl HostsTest {
     }
 
     /// Waits until exactly one host has the virtual address, and returns its name.
-    async fn await_holder(&self, bound: Duration, away: Option<&str>) -> Result<Option<String>> {
+    async fn await_vip_holder(
+        &self,
+        timeout: Duration,
+        down_host: Option<&str>,
+    ) -> Result<Option<String>> {
         if self.virtual_addresses.is_empty() {
             return Ok(None);
         }
         let mut holder = None;
         let what = "one host has the virtual address";
-        wait::until(what, bound, INTERVAL / 5, async || {
-            let holders = self.holders(away).await?;
+        wait::until(what, timeout, INTERVAL / 5, async || {
+            let holders = self.vip_holders(down_host).await?;
             ensure!(holders.len() == 1, "it is on {} hosts", holders.len());
             holder = holders.into_iter().next();
             Ok(())
@@ -512,41 +529,46 @@ impl HostsTest {
         Ok(holder)
     }
 
-    /// An agent on the first host that is not `away`.
-    fn first_post(&self, away: Option<&str>) -> Result<AgentConfig> {
+    /// An agent on the first host that is not `down_host`.
+    fn first_agent_config(&self, down_host: Option<&str>) -> Result<AgentConfig> {
         let mut hosts = self.site.hosts.keys();
-        let host = hosts.find(|host| Some(host.as_str()) != away);
-        host.map(|host| self.post(host))
+        let host = hosts.find(|host| Some(host.as_str()) != down_host);
+        host.map(|host| self.agent_config(host))
             .context("there is only one host")
     }
 
-    fn post(&self, host: &str) -> AgentConfig {
+    fn agent_config(&self, host: &str) -> AgentConfig {
         let addresses = self.site.hosts.get(host).map(Vec::as_slice);
-        self.post_of(host, addresses.unwrap_or_default(), None)
+        self.build_agent_config(host, addresses.unwrap_or_default(), None)
     }
 
-    fn client_post(&self) -> AgentConfig {
+    fn client_agent_config(&self) -> AgentConfig {
         let through = self.virtual_addresses.first();
-        let mut post = self.post_of(CLIENT, &self.site.client, through);
-        post.argv.push("--outside".to_owned());
-        post
+        let mut agent_config = self.build_agent_config(CLIENT_HOST, &self.site.client, through);
+        agent_config.argv.push("--outside".to_owned());
+        agent_config
     }
 
-    fn post_of(&self, host: &str, addresses: &[IpAddr], through: Option<&IpAddr>) -> AgentConfig {
+    fn build_agent_config(
+        &self,
+        host: &str,
+        addresses: &[IpAddr],
+        through: Option<&IpAddr>,
+    ) -> AgentConfig {
         let folder = &self.folder;
         let path = |name: &str| folder.join(name).into_string();
-        let mut args = vec![path(AGENT), ON_HOST.to_owned()];
-        let mut say = |name: &str, value: String| args.extend([format!("--{name}"), value]);
-        say("host", host.to_owned());
+        let mut args = vec![path(AGENT_BINARY), ON_HOST_ARG.to_owned()];
+        let mut push_option = |name: &str, value: String| args.extend([format!("--{name}"), value]);
+        push_option("host", host.to_owned());
         addresses
             .iter()
-            .for_each(|address| say("own", address.to_string()));
+            .for_each(|address| push_option("own", address.to_string()));
         through
             .iter()
-            .for_each(|address| say("through", address.to_string()));
-        say("cluster", self.cluster.clone());
-        say("clients", path("clients.json"));
-        say("env-file", path(".env"));
+            .for_each(|address| push_option("through", address.to_string()));
+        push_option("cluster", self.cluster.clone());
+        push_option("clients", path("clients.json"));
+        push_option("env-file", path(".env"));
         AgentConfig {
             program: self.program.clone(),
             host: host.to_owned(),
@@ -556,7 +578,7 @@ impl HostsTest {
 }
 
 /// Whether `ip -o addr` lists an address.
-fn has(printed: &str, address: IpAddr) -> bool {
+fn has_address(printed: &str, address: IpAddr) -> bool {
     let wanted = format!("{address}/");
     let mut words = printed.split_whitespace();
     words.any(|word| word.starts_with(&wanted))
@@ -569,7 +591,7 @@ mod tests {
     #[test]
     fn an_address_is_not_taken_for_a_longer_one() {
         let printed = "2: eth0    inet 10.0.0.11/24 scope global eth0\n2: eth0    inet 10.0.0.100/24 scope global";
-        assert!(has(printed, "10.0.0.100".parse().unwrap()));
-        assert!(!has(printed, "10.0.0.10".parse().unwrap()));
+        assert!(has_address(printed, "10.0.0.100".parse().unwrap()));
+        assert!(!has_address(printed, "10.0.0.10".parse().unwrap()));
     }
 }

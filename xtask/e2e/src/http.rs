@@ -45,7 +45,7 @@ pub(crate) struct FullResponse {
 
 impl FullResponse {
     /// The first characters, for a message.
-    pub(crate) fn beginning(&self) -> String {
+    pub(crate) fn excerpt(&self) -> String {
         self.text.chars().take(200).collect()
     }
 }
@@ -58,7 +58,7 @@ impl TrustedCas {
     /// Trusts only the certificates in these PEM files.
     pub(crate) fn read(files: impl Iterator<Item = PathBuf>) -> Result<Self> {
         let texts = files.map(|file| crate::files::read(&file));
-        Self::of(texts.collect::<Result<Vec<_>>>()?.join("\n").as_bytes())
+        Self::from_pem(texts.collect::<Result<Vec<_>>>()?.join("\n").as_bytes())
     }
 
     pub(crate) fn config(&self) -> ClientConfig {
@@ -66,7 +66,7 @@ impl TrustedCas {
     }
 
     /// Trusts only the certificates in this text.
-    pub(crate) fn of(pem: &[u8]) -> Result<Self> {
+    pub(crate) fn from_pem(pem: &[u8]) -> Result<Self> {
         let mut roots = RootCertStore::empty();
         for certificate in CertificateDer::pem_slice_iter(pem) {
             roots.add(certificate.context("a certificate cannot be read")?)?;
@@ -115,13 +115,13 @@ impl Client {
     /// `GET path`. Fails when no complete answer arrives in time. An error status is no failure here.
     pub(crate) async fn get(&self, path: &str) -> Result<FullResponse> {
         let request = self.request(Method::GET, path);
-        self.answered(request.body(Full::default())?).await
+        self.full_response(request.body(Full::default())?).await
     }
 
     /// Sends a request with a method that applications do not support.
-    pub(crate) async fn unusual(&self, path: &str) -> Result<FullResponse> {
+    pub(crate) async fn send_unsupported_method(&self, path: &str) -> Result<FullResponse> {
         let request = self.request(Method::from_bytes(b"PROPFIND")?, path);
-        self.answered(request.body(Full::default())?).await
+        self.full_response(request.body(Full::default())?).await
     }
 
     /// Starts to `POST` a body of `length` bytes to `path`, but does not send the last byte. The return value keeps the
@@ -158,25 +158,25 @@ impl Client {
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
-        self.answered(request.body(Full::from(text))?).await
+        self.full_response(request.body(Full::from(text))?).await
     }
 
     /// `GET path`. The answer must be JSON with status 200.
-    pub(crate) async fn json<T: serde::de::DeserializeOwned>(&self, path: &str) -> Result<T> {
+    pub(crate) async fn get_json<T: serde::de::DeserializeOwned>(&self, path: &str) -> Result<T> {
         let answer = self.get(path).await?;
-        let (status, text) = (answer.status, answer.beginning());
+        let (status, text) = (answer.status, answer.excerpt());
         ensure!(status == 200, "{path} answered {status}: {text}");
         serde_json::from_str(&answer.text)
             .with_context(|| format!("{path} gave an unexpected answer: {text}"))
     }
 
     /// `POST path` for server-sent events. Returns the time at which each part with events arrived, up to the end of the answer.
-    pub(crate) async fn events(&self, path: &str) -> Result<Vec<Instant>> {
+    pub(crate) async fn event_times(&self, path: &str) -> Result<Vec<Instant>> {
         let request = self.request(Method::POST, path);
         let request = request.header(ACCEPT, "text/event-stream");
         let request = request.header(CONTENT_TYPE, "application/json");
         let request = request.body(Full::from(r#"{"stream": true}"#))?;
-        in_time(async {
+        with_timeout(async {
             let response = self.send(request).await?;
             let status = response.status();
             ensure!(status.as_u16() == 200, "{path} answered {status}");
@@ -185,15 +185,15 @@ impl Client {
                 bail!("{path} answered with {kind:?} instead of events");
             }
             let mut body = response.into_body();
-            let mut moments = Vec::new();
+            let mut arrival_times = Vec::new();
             while let Some(frame) = body.frame().await {
                 let frame = frame.context("the stream was interrupted")?;
                 let data = frame.data_ref();
                 if data.is_some_and(|data| data.windows(5).any(|part| part == b"data:")) {
-                    moments.push(Instant::now());
+                    arrival_times.push(Instant::now());
                 }
             }
-            Ok(moments)
+            Ok(arrival_times)
         })
         .await
     }
@@ -201,7 +201,7 @@ impl Client {
     /// Opens a WebSocket on `path`, sends a ping, and waits for the pong.
     pub(crate) async fn websocket(&self, path: &str) -> Result<()> {
         let request = format!("ws://{}{path}", self.host);
-        in_time(async {
+        with_timeout(async {
             let stream = self.connect().await?;
             let (mut socket, _) = client_async(request, stream).await?;
             socket.send(Message::Ping("lurus-e2e".into())).await?;
@@ -233,8 +233,8 @@ impl Client {
     }
 
     /// The whole answer to a request.
-    async fn answered(&self, request: Request<Full<Bytes>>) -> Result<FullResponse> {
-        in_time(async {
+    async fn full_response(&self, request: Request<Full<Bytes>>) -> Result<FullResponse> {
+        with_timeout(async {
             let response = self.send(request).await?;
             let status = response.status().as_u16();
             let body = response.into_body().collect().await?.to_bytes();
@@ -270,7 +270,7 @@ trait Connection: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<C: AsyncRead + AsyncWrite + Send + Unpin> Connection for C {}
 
-async fn in_time<T>(answer: impl Future<Output = Result<T>>) -> Result<T> {
+async fn with_timeout<T>(answer: impl Future<Output = Result<T>>) -> Result<T> {
     match tokio::time::timeout(TIMEOUT, answer).await {
         Ok(answer) => answer,
         Err(_) => bail!("no answer within {} s", TIMEOUT.as_secs()),

@@ -18,7 +18,7 @@ pub fn build(folder: &Utf8Path) -> Result<()> {
     for entry in walkdir::WalkDir::new(folder.canonicalize_utf8()?) {
         let path = Utf8PathBuf::try_from(entry?.into_path())?;
         if is_compose_file(path.as_str()) {
-            let file = ComposeFile::read(&fs::read_to_string(&path)?).map_err(Error::msg)?;
+            let file = ComposeFile::parse(&fs::read_to_string(&path)?).map_err(Error::msg)?;
             built.extend(recipes(&path, &file));
         }
     }
@@ -73,7 +73,7 @@ mod tests {
     #[test]
     fn a_recipe_is_found_beside_its_file() {
         let text = "services:\n  a:\n    image: a:1\n    build:\n      context: ./build/a\n  b:\n    image: b:1\n";
-        let file = ComposeFile::read(text).unwrap();
+        let file = ComposeFile::parse(text).unwrap();
         let found = recipes("/x/docker-compose.yml".into(), &file);
         assert_eq!(found["a:1"], "/x/./build/a");
         assert_eq!(found.len(), 1);

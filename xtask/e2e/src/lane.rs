@@ -14,7 +14,7 @@ use tokio::task::JoinHandle;
 
 use crate::ledger::{Ledger, sample};
 use crate::remote::{self, AgentConfig, AgentRequest};
-use crate::results::{Results, show};
+use crate::results::{Results, format_duration};
 use crate::service::{LaneSpec, Service, Writer};
 use crate::wait::{self, INTERVAL};
 
@@ -29,11 +29,11 @@ pub struct Lane {
     /// The only address that it uses; `None` if its client knows several and chooses one.
     pub address: Option<SocketAddr>,
     /// The agent on the host of its client, if the client does not run in this process.
-    pub post: Option<AgentConfig>,
+    pub agent_config: Option<AgentConfig>,
     /// The time between two writes.
     pub interval: Duration,
     ledger: Arc<Mutex<Ledger>>,
-    work: WriterState,
+    state: WriterState,
 }
 
 enum WriterState {
@@ -46,30 +46,30 @@ enum WriterState {
 }
 
 /// How long clients write before a fault and after its repair.
-const STEADY: Duration = Duration::from_secs(3);
+const STEADY_PERIOD: Duration = Duration::from_secs(3);
 
 /// The time limit for one write.
-const TIMEOUT: Duration = Duration::from_secs(5);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Lane {
-    /// A lane that is not writing yet. `place` is the index of its service in the list of services.
-    pub fn new(offer: LaneSpec, place: usize) -> Self {
+    /// A lane that is not writing yet. `service_index` is the index of its service in the list of services.
+    pub fn new(lane_spec: LaneSpec, service_index: usize) -> Self {
         Self {
-            title: offer.title,
-            service: place,
-            key: offer.key,
-            address: offer.address,
-            post: None,
-            interval: offer.writer.interval(),
+            title: lane_spec.title,
+            service: service_index,
+            key: lane_spec.key,
+            address: lane_spec.address,
+            agent_config: None,
+            interval: lane_spec.writer.interval(),
             ledger: Arc::default(),
-            work: WriterState::Idle(Box::new(offer.writer)),
+            state: WriterState::Idle(Box::new(lane_spec.writer)),
         }
     }
 
     /// The same lane with a quarter of the writes, for a test in which it writes for many minutes. At full pace, the writes are half of
     /// what a small cluster has to do.
     #[must_use]
-    pub fn unhurried(mut self) -> Self {
+    pub fn with_reduced_rate(mut self) -> Self {
         self.interval *= 4;
         self
     }
@@ -80,12 +80,14 @@ impl Lane {
     }
 
     /// Whether its client runs on this host.
-    pub fn is_on(&self, host: &str) -> bool {
-        self.post.as_ref().is_some_and(|post| post.host == host)
+    pub fn is_on_host(&self, host: &str) -> bool {
+        self.agent_config
+            .as_ref()
+            .is_some_and(|agent_config| agent_config.host == host)
     }
 
     /// Fails with the last error of its client if the ledger does not have the expected answer.
-    pub fn expect(&self, have_answer: impl Fn(&Ledger) -> bool) -> Result<()> {
+    pub fn ensure_ledger(&self, have_answer: impl Fn(&Ledger) -> bool) -> Result<()> {
         let ledger = self.ledger();
         let (title, last) = (&self.title, ledger.last_error().unwrap_or("none"));
         ensure!(
@@ -96,7 +98,7 @@ impl Lane {
     }
 
     /// The row of its writes in the table of results, if they were read back.
-    pub fn writes(&self) -> Option<[String; 7]> {
+    pub fn results_row(&self) -> Option<[String; 7]> {
         let ledger = self.ledger();
         let audit = ledger.last_audit.as_ref()?;
         Some([
@@ -105,24 +107,32 @@ impl Lane {
             audit.acknowledged.to_string(),
             audit.lost.len().to_string(),
             audit.duplicates.len().to_string(),
-            audit.unpromised.to_string(),
+            audit.unacknowledged.to_string(),
             audit.gaps.to_string(),
         ])
     }
 
     /// The numbers that are found when they are read back on the host of its client.
-    async fn found(&self, service: &Service) -> Result<Vec<u64>> {
-        let (place, key, last) = (self.service, self.key.clone(), self.ledger().attempts());
-        match &self.post {
-            Some(post) => {
-                remote::request_once(post, &AgentRequest::ReadBack { place, key, last }).await
+    async fn read_back_numbers(&self, service: &Service) -> Result<Vec<u64>> {
+        let (service_index, key, last) = (self.service, self.key.clone(), self.ledger().attempts());
+        match &self.agent_config {
+            Some(agent_config) => {
+                remote::request_once(
+                    agent_config,
+                    &AgentRequest::ReadBack {
+                        place: service_index,
+                        key,
+                        last,
+                    },
+                )
+                .await
             }
             None => service.read_back(&key, last).await,
         }
     }
 
     /// Compares the writes with those that were found, adds errors to `faults`, and returns the number of acknowledged writes.
-    fn audited(&self, found: &[u64], faults: &mut Vec<String>) -> usize {
+    fn audit(&self, found: &[u64], faults: &mut Vec<String>) -> usize {
         let mut ledger = self.ledger();
         let audit = ledger.audit(found);
         for (numbers, what) in [
@@ -141,7 +151,7 @@ impl Lane {
 
     /// Starts to write one number after the other.
     pub fn start(&mut self) {
-        self.work = match std::mem::replace(&mut self.work, WriterState::Lost) {
+        self.state = match std::mem::replace(&mut self.state, WriterState::Lost) {
             WriterState::Idle(writer) => {
                 let (stop, stopped) = watch::channel(false);
                 WriterState::Running {
@@ -160,7 +170,7 @@ impl Lane {
 
     /// Stops after the current write. Fails when the writer's task panicked.
     pub async fn stop(&mut self) -> Result<()> {
-        self.work = match std::mem::replace(&mut self.work, WriterState::Lost) {
+        self.state = match std::mem::replace(&mut self.state, WriterState::Lost) {
             WriterState::Running { stop, task } => {
                 stop.send_replace(true);
                 WriterState::Idle(
@@ -181,15 +191,15 @@ async fn write(
     stopped: watch::Receiver<bool>,
 ) -> Box<Writer> {
     while !*stopped.borrow() {
-        let id = lock(&ledger).next();
+        let id = lock(&ledger).next_id();
         let started = Instant::now();
-        let answer = tokio::time::timeout(TIMEOUT, writer.write(id)).await;
+        let answer = tokio::time::timeout(WRITE_TIMEOUT, writer.write(id)).await;
         match answer {
-            Ok(Ok(answer)) => lock(&ledger).answered(id, started, answer),
-            Ok(Err(error)) => lock(&ledger).failed(started, format!("{error:#}")),
+            Ok(Ok(answer)) => lock(&ledger).record_answer(id, started, answer),
+            Ok(Err(error)) => lock(&ledger).record_failure(started, format!("{error:#}")),
             Err(_) => {
-                let why = format!("no answer within {} s", TIMEOUT.as_secs());
-                lock(&ledger).failed(started, why);
+                let why = format!("no answer within {} s", WRITE_TIMEOUT.as_secs());
+                lock(&ledger).record_failure(started, why);
             }
         }
         tokio::time::sleep(pace).await;
@@ -202,34 +212,40 @@ pub async fn start(lanes: &mut [Lane], before: &str, bound: Duration) -> Result<
     let begin = Instant::now();
     lanes.iter_mut().for_each(Lane::start);
     let what = format!("every client gets answers before {before}");
-    wait::until(&what, bound, INTERVAL, async || recovered(lanes, begin)).await?;
-    tokio::time::sleep(STEADY).await;
+    wait::until(&what, bound, INTERVAL, async || {
+        ensure_recovered(lanes, begin)
+    })
+    .await?;
+    tokio::time::sleep(STEADY_PERIOD).await;
     Ok(())
 }
 
 /// Whether each client got an answer since `since` that is as good as the best one before.
-pub fn recovered(lanes: &[Lane], since: Instant) -> Result<()> {
+pub fn ensure_recovered(lanes: &[Lane], since: Instant) -> Result<()> {
     let mut lanes = lanes.iter();
-    lanes.try_for_each(|lane| lane.expect(|ledger| ledger.recovered_since(since)))
+    lanes.try_for_each(|lane| lane.ensure_ledger(|ledger| ledger.has_recovered_since(since)))
 }
 
 /// Checks that after `since` every client gets acknowledgements again.
-pub async fn recover(
+pub async fn check_recovery(
     lanes: &[Lane],
     since: Instant,
     bound: Duration,
-    score: &mut Results,
+    results: &mut Results,
     fault: &str,
 ) {
     let what = "every client gets acknowledgements again";
-    let outcome = wait::until(what, bound, INTERVAL, async || recovered(lanes, since)).await;
+    let outcome = wait::until(what, bound, INTERVAL, async || {
+        ensure_recovered(lanes, since)
+    })
+    .await;
     let title = format!("all writes and requests succeed again ({fault})");
-    score.check("", &title, outcome);
+    results.check("", &title, outcome);
 }
 
 /// Stops all lanes after they have written for a while.
 pub async fn stop(lanes: &mut [Lane]) -> Result<()> {
-    tokio::time::sleep(STEADY).await;
+    tokio::time::sleep(STEADY_PERIOD).await;
     for lane in lanes {
         lane.stop().await?;
     }
@@ -247,7 +263,7 @@ pub fn longest_pause<'a>(
     if pause <= bound {
         return Some((pause, Ok(())));
     }
-    let (ledger, title, silent) = (lane.ledger(), &lane.title, show(pause));
+    let (ledger, title, silent) = (lane.ledger(), &lane.title, format_duration(pause));
     let last = ledger.last_error().unwrap_or("none");
     let why = anyhow!("{title} got no answer for {silent}; last error: {last}");
     Some((pause, Err(why)))
@@ -258,21 +274,21 @@ pub async fn read_back(
     lanes: &[Lane],
     services: &[Service],
     bound: Duration,
-    score: &mut Results,
+    results: &mut Results,
     when: &str,
 ) {
-    let keeping = services.iter().enumerate();
-    for (place, service) in keeping.filter(|(_, service)| service.is_durable()) {
+    let durable_services = services.iter().enumerate();
+    for (service_index, service) in durable_services.filter(|(_, service)| service.is_durable()) {
         let (mut acknowledged, mut faults) = (0, Vec::new());
-        for lane in lanes.iter().filter(|lane| lane.service == place) {
+        for lane in lanes.iter().filter(|lane| lane.service == service_index) {
             let what = format!("reading back {}", lane.title);
             let mut found = Vec::new();
             let read = wait::until(&what, bound, INTERVAL, async || {
-                found = lane.found(service).await?;
+                found = lane.read_back_numbers(service).await?;
                 Ok(())
             });
             match read.await {
-                Ok(()) => acknowledged += lane.audited(&found, &mut faults),
+                Ok(()) => acknowledged += lane.audit(&found, &mut faults),
                 Err(error) => faults.push(format!("{error:#}")),
             }
         }
@@ -282,7 +298,7 @@ pub async fn read_back(
             true => Ok(()),
             false => Err(anyhow!(faults.join("; "))),
         };
-        score.check(component, &title, outcome);
+        results.check(component, &title, outcome);
     }
 }
 

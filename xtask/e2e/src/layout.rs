@@ -27,8 +27,8 @@ impl Layout {
         let groups = groups.iter().flat_map(|(group, members)| {
             members.iter().map(|member| (member.clone(), group.clone()))
         });
-        let file = ComposeFile::of(config);
-        let started = file.started();
+        let file = ComposeFile::from_config_json(config);
+        let started = file.started_services();
         let services = started.map(|(name, service)| (name.clone(), service.clone()));
         Ok(Self {
             services: services.collect(),
@@ -51,12 +51,16 @@ impl Layout {
     }
 
     /// The services `roots`, and every service that starts only after one of them.
-    pub fn waiting_for(&self, roots: &BTreeSet<String>) -> BTreeSet<String> {
+    pub fn with_dependents(&self, roots: &BTreeSet<String>) -> BTreeSet<String> {
         let mut found = roots.clone();
         loop {
             let others = self.services().filter(|(name, _)| !found.contains(*name));
-            let waiting = others
-                .filter(|(_, service)| service.needs().iter().any(|need| found.contains(*need)));
+            let waiting = others.filter(|(_, service)| {
+                service
+                    .dependencies()
+                    .iter()
+                    .any(|need| found.contains(*need))
+            });
             let more: Vec<String> = waiting.map(|(name, _)| name.to_owned()).collect();
             if more.is_empty() {
                 return found;
@@ -68,7 +72,7 @@ impl Layout {
     /// The service that is reached at an address of this machine.
     pub fn service_at(&self, address: SocketAddr) -> Option<&str> {
         let mut services = self.services();
-        let (name, _) = services.find(|(_, service)| service.answers_at(address))?;
+        let (name, _) = services.find(|(_, service)| service.listens_at(address))?;
         Some(name)
     }
 }
@@ -96,7 +100,7 @@ mod tests {
     #[test]
     fn who_waits_for_a_service_also_waits_through_others() {
         let layout = Layout::parse(CONFIG, &BTreeMap::new()).unwrap();
-        let waiting = layout.waiting_for(&BTreeSet::from(["form".to_owned()]));
+        let waiting = layout.with_dependents(&BTreeSet::from(["form".to_owned()]));
         let expected = ["edge-1", "form", "gateway-1"].map(str::to_owned);
         assert_eq!(waiting, BTreeSet::from(expected));
     }

@@ -48,7 +48,7 @@ pub struct Audit {
     /// Found more than once.
     pub duplicates: Vec<u64>,
     /// Found without an acknowledgement. This is allowed: the answer was lost.
-    pub unpromised: usize,
+    pub unacknowledged: usize,
     /// Attempted, not acknowledged and not found. This is allowed.
     pub gaps: usize,
     /// Found, but never attempted: the data is not from this writer.
@@ -57,7 +57,7 @@ pub struct Audit {
 
 impl Ledger {
     /// The next number to write.
-    pub fn next(&mut self) -> u64 {
+    pub fn next_id(&mut self) -> u64 {
         self.attempts += 1;
         self.attempts
     }
@@ -68,7 +68,7 @@ impl Ledger {
     }
 
     /// Records that write `id`, started at `started`, has just been answered.
-    pub fn answered(&mut self, id: u64, started: Instant, answer: WriteResult) {
+    pub fn record_answer(&mut self, id: u64, started: Instant, answer: WriteResult) {
         self.answers.push(WriteRecord {
             started,
             ended: Instant::now(),
@@ -80,7 +80,7 @@ impl Ledger {
     }
 
     /// Records the error of the write that was started at `started`.
-    pub fn failed(&mut self, started: Instant, error: String) {
+    pub fn record_failure(&mut self, started: Instant, error: String) {
         self.failures.push((started, error));
     }
 
@@ -99,13 +99,13 @@ impl Ledger {
     }
 
     /// Whether a write that started after `since` was answered.
-    pub fn answers_since(&self, since: Instant) -> bool {
+    pub fn has_answer_since(&self, since: Instant) -> bool {
         self.answers.last().is_some_and(|last| last.started > since)
     }
 
     /// Whether a write that started after `since` got an answer as good as the best one before: acknowledged, unless the service
     /// has never acknowledged a write.
-    pub fn recovered_since(&self, since: Instant) -> bool {
+    pub fn has_recovered_since(&self, since: Instant) -> bool {
         let promises = !self.acknowledged.is_empty();
         self.answers
             .iter()
@@ -138,16 +138,16 @@ impl Ledger {
         }
         let acknowledged = self.acknowledged.len();
         let tried = 1..=self.attempts;
-        let unpromised = seen.difference(&self.acknowledged);
-        let unpromised = unpromised.filter(|id| tried.contains(id)).count();
+        let unacknowledged = seen.difference(&self.acknowledged);
+        let unacknowledged = unacknowledged.filter(|id| tried.contains(id)).count();
         let attempts = usize::try_from(self.attempts).unwrap_or(usize::MAX);
         Audit {
             attempts: self.attempts,
             acknowledged,
             lost: self.acknowledged.difference(&seen).copied().collect(),
             duplicates: duplicates.into_iter().collect(),
-            unpromised,
-            gaps: attempts - acknowledged - unpromised,
+            unacknowledged,
+            gaps: attempts - acknowledged - unacknowledged,
             foreign: seen.into_iter().filter(|id| !tried.contains(id)).collect(),
         }
     }
@@ -168,27 +168,27 @@ mod tests {
     use super::*;
 
     /// A ledger of five writes: 1, 2 and 4 acknowledged, 3 unconfirmed, 5 failed.
-    fn five() -> Ledger {
+    fn five_write_ledger() -> Ledger {
         let mut ledger = Ledger::default();
         for expected in 1..=5 {
-            assert_eq!(ledger.next(), expected);
+            assert_eq!(ledger.next_id(), expected);
         }
         let now = Instant::now();
         for id in [1, 2, 4] {
-            ledger.answered(id, now, WriteResult::Acknowledged);
+            ledger.record_answer(id, now, WriteResult::Acknowledged);
         }
-        ledger.answered(3, now, WriteResult::Unconfirmed);
-        ledger.failed(now, String::from("connection refused"));
+        ledger.record_answer(3, now, WriteResult::Unconfirmed);
+        ledger.record_failure(now, String::from("connection refused"));
         ledger
     }
 
     #[test]
     fn nothing_is_lost_when_all_that_was_promised_is_there() {
-        let audit = five().audit(&[4, 2, 1, 5]);
+        let audit = five_write_ledger().audit(&[4, 2, 1, 5]);
         let expected = Audit {
             attempts: 5,
             acknowledged: 3,
-            unpromised: 1,
+            unacknowledged: 1,
             gaps: 1,
             ..Audit::default()
         };
@@ -197,7 +197,7 @@ mod tests {
 
     #[test]
     fn what_differs_from_what_was_promised_is_noticed() {
-        let audit = five().audit(&[1, 4, 4, 6, 4, 0]);
+        let audit = five_write_ledger().audit(&[1, 4, 4, 6, 4, 0]);
         let expected = Audit {
             attempts: 5,
             acknowledged: 3,
@@ -208,7 +208,7 @@ mod tests {
             ..Audit::default()
         };
         assert_eq!(audit, expected);
-        assert_eq!(five().audit(&[]).lost, [1, 2, 4]);
+        assert_eq!(five_write_ledger().audit(&[]).lost, [1, 2, 4]);
     }
 
     /// A ledger with answers at these milliseconds after the returned moment.
@@ -243,7 +243,7 @@ mod tests {
         let (mut ledger, zero) = answers_at(&[]);
         let at = |milliseconds| zero + Duration::from_millis(milliseconds);
         for milliseconds in [10, 30, 70, 90] {
-            ledger.failed(at(milliseconds), format!("refused at {milliseconds}"));
+            ledger.record_failure(at(milliseconds), format!("refused at {milliseconds}"));
         }
         let last = Some((at(70), "refused at 70"));
         assert_eq!(ledger.failures(at(20), at(80)), (2, last));
@@ -253,10 +253,10 @@ mod tests {
     #[test]
     fn an_unconfirmed_answer_is_enough_only_where_nothing_better_is_promised() {
         let (mut ledger, zero) = answers_at(&[10]);
-        assert!(ledger.answers_since(zero) && ledger.recovered_since(zero));
-        assert!(!ledger.answers_since(zero + Duration::from_millis(10)));
+        assert!(ledger.has_answer_since(zero) && ledger.has_recovered_since(zero));
+        assert!(!ledger.has_answer_since(zero + Duration::from_millis(10)));
         ledger.acknowledged.insert(1);
-        assert!(ledger.answers_since(zero) && !ledger.recovered_since(zero));
+        assert!(ledger.has_answer_since(zero) && !ledger.has_recovered_since(zero));
     }
 
     #[test]

@@ -16,7 +16,7 @@
     reason = "the modules are public only for the tests of Lurus"
 )]
 
-pub use local_test::smoke::{check_monitoring, prepare, use_services};
+pub use local_test::smoke::{check_monitoring, exercise_services, prepare};
 pub use program::{on_host, run};
 
 // What the tests of Lurus use for clusters that no description has.

@@ -24,7 +24,7 @@ use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::local::Local;
 
 use self::round::{Round, Rounds};
-use crate::arguments::rest;
+use crate::arguments::parse_trailing_args;
 use crate::cache::Cache;
 use crate::compose::{Docker, Project, SkippedService, Volumes};
 use crate::contract::Clients;
@@ -119,20 +119,21 @@ const CLIENT_NAME: &str = "e2e";
 
 /// Runs the test and prints the result. It fails only when the run cannot start. Later errors are reported as failed checks.
 pub(crate) async fn run(files: &Files, compiled: &Compiled, arguments: &Arguments) -> Result<bool> {
-    let options: Options = rest(arguments);
+    let options: Options = parse_trailing_args(arguments);
     let directory = tempfile::Builder::new().prefix("lurus-e2e-").tempdir()?;
-    let own = files.at(Utf8PathBuf::try_from(directory.path().to_owned())?);
-    let folder = own.write(compiled)?.join(Local.name());
-    own.fill_in(compiled)?;
+    let test_files = files.with_output_dir(Utf8PathBuf::try_from(directory.path().to_owned())?);
+    let folder = test_files.write(compiled)?.join(Local.name());
+    test_files.create_secrets(compiled)?;
     images::build(&folder)?;
     if options.keep {
         // Its members read these files as long as they run.
         let _ = directory.keep();
     }
     let project = format!("lurus-e2e-{}", compiled.name);
-    let mut drill = LocalTest::open(compiled.known_as(), project, folder.as_ref(), options).await?;
+    let mut drill =
+        LocalTest::open(compiled.deployed_name(), project, folder.as_ref(), options).await?;
     let outcome = interruptible(drill.test()).await;
-    drill.conclude(outcome).await
+    drill.finish(outcome).await
 }
 
 /// A run, and what it tests.
@@ -148,13 +149,13 @@ pub struct LocalTest {
     caches: Vec<Cache>,
     clients: Clients,
     /// Set when it is known which services are left out.
-    watch: Option<Monitoring>,
+    monitoring: Option<Monitoring>,
     secrets: EnvFile,
     /// Services without metrics, which the test does not check.
-    unseen: BTreeSet<String>,
-    pub bounds: Limits,
+    unmonitored_services: BTreeSet<String>,
+    pub limits: Limits,
     pub lanes: Vec<Lane>,
-    pub score: Results,
+    pub results: Results,
 }
 
 impl LocalTest {
@@ -174,11 +175,11 @@ impl LocalTest {
         let directory = contract.parent().unwrap_or(Path::new("")).to_owned();
         let env_file = folder.join(".env");
         let secrets = EnvFile::parse(&read(&env_file)?)?;
-        let alone = Lock::take(&Docker::local().identity().await?)?;
+        let alone = Lock::acquire(&Docker::local().engine_id().await?)?;
         let mut files = vec![folder.join("docker-compose.distributed.yml")];
         files.extend(options.compose.iter().cloned());
         let groups = &clients.groups;
-        let mut project = Project::open_beside_others(name, files, env_file, groups).await?;
+        let mut project = Project::open_on_shared_engine(name, files, env_file, groups).await?;
         if !options.only_up {
             project.check_on_demand()?;
         }
@@ -201,34 +202,35 @@ impl LocalTest {
             directory,
             logs: stores.collect::<Result<_>>()?,
             caches: caches.collect::<Result<_>>()?,
-            watch: None,
+            monitoring: None,
             secrets,
-            unseen: options.unseen.iter().cloned().collect(),
+            unmonitored_services: options.unseen.iter().cloned().collect(),
             clients,
-            bounds: options.bounds,
+            limits: options.bounds,
             lanes: Vec::new(),
-            score: Results::default(),
+            results: Results::default(),
             options,
         })
     }
 
     /// Prints the result of a run, and deletes the project. Returns whether every check passed.
-    pub async fn conclude(mut self, outcome: Result<()>) -> Result<bool> {
+    pub async fn finish(mut self, outcome: Result<()>) -> Result<bool> {
         if let Err(why) = outcome {
-            self.score.abort(&why);
+            self.results.abort(&why);
         }
-        self.score.print(self.lanes.iter().filter_map(Lane::writes));
-        if !self.score.failed.is_empty() {
-            self.explain().await;
+        self.results
+            .print(self.lanes.iter().filter_map(Lane::results_row));
+        if !self.results.failed.is_empty() {
+            self.print_failure_logs().await;
         }
-        self.score.conclude(&self.project, self.options.keep).await
+        self.results.finish(&self.project, self.options.keep).await
     }
 
     /// Starts the cluster, and uses every service once.
-    pub async fn begin(&mut self) -> Result<()> {
+    pub async fn start_and_exercise(&mut self) -> Result<()> {
         self.find_images().await?;
         self.start_cluster("first start", Volumes::Delete).await?;
-        self.use_once().await;
+        self.exercise_services().await;
         Ok(())
     }
 
@@ -237,65 +239,77 @@ impl LocalTest {
         eprintln!("checking images");
         for SkippedService { service, image } in self.project.skip_unavailable_images().await? {
             let why = format!("image {image} is not available");
-            self.score.leave_out(&service, &why);
+            self.results.record_skip(&service, &why);
         }
         Ok(())
     }
 
-    async fn use_once(&mut self) {
+    async fn exercise_services(&mut self) {
         eprintln!("using every service once");
         for service in &self.services {
             let component = service.component();
-            self.score.check_all(component, service.exercise().await);
+            self.results.check_all(component, service.exercise().await);
             for at in &self.options.upgrade {
-                self.score.check_all(component, service.upgrades(at).await);
+                self.results
+                    .check_all(component, service.check_websocket(at).await);
             }
         }
         for store in &self.logs {
-            let steps = store.exercise(|service| self.project.has(service)).await;
-            self.score.check_all(&store.entry.component, steps);
+            let steps = store
+                .exercise(|service| self.project.has_service(service))
+                .await;
+            self.results.check_all(&store.entry.component, steps);
         }
         for cache in &self.caches {
             let component = &cache.entry.component;
             let title = format!("{component}: a key is written and read");
-            self.score.check(component, &title, cache.exercise().await);
+            self.results
+                .check(component, &title, cache.exercise().await);
         }
     }
 
     async fn test(&mut self) -> Result<()> {
-        self.begin().await?;
+        self.start_and_exercise().await?;
         if self.options.only_up {
             return Ok(());
         }
         if !self.options.lose.is_empty() {
-            return self.lose_some(&self.options.lose.clone()).await;
+            return self.run_matching_rounds(&self.options.lose.clone()).await;
         }
         for service in &self.services {
-            let steps = service.neighbours().await;
-            self.score.check_all(service.component(), steps);
+            let steps = service.check_isolation().await;
+            self.results.check_all(service.component(), steps);
         }
         self.open_lanes(FailureMode::Killed).await?;
-        let has = |service: &str| self.project.has(service);
-        self.watch = Monitoring::new(&self.clients, &self.secrets, has, self.project.left_out());
-        self.listed().await;
-        let standing = self.trigger_alerts().await?;
+        let has = |service: &str| self.project.has_service(service);
+        self.monitoring = Monitoring::new(
+            &self.clients,
+            &self.secrets,
+            has,
+            self.project.skipped_services(),
+        );
+        self.check_catalogues().await;
+        let pending_alerts = self.trigger_alerts().await?;
         let Rounds {
             request_path,
             members,
         } = self.rounds();
-        self.meanwhile(standing, &request_path).await?;
+        self.run_rounds_awaiting_alerts(pending_alerts, &request_path)
+            .await?;
         for round in &members {
-            self.lose(round).await?;
+            self.run_round(round).await?;
         }
 
         self.start_cluster("start after stop", Volumes::Keep)
             .await?;
         self.read_back("after a restart").await;
         for store in &self.logs {
-            let outcome = store.read_back(|service| self.project.has(service)).await;
+            let outcome = store
+                .read_back(|service| self.project.has_service(service))
+                .await;
             let component = &store.entry.component;
             let title = format!("{component}: every log line is still there after a restart");
-            self.score.check(component, &title, outcome);
+            self.results.check(component, &title, outcome);
         }
         Ok(())
     }
@@ -318,7 +332,7 @@ impl LocalTest {
     }
 
     /// Runs the rounds whose title contains one of the texts.
-    async fn lose_some(&mut self, texts: &[String]) -> Result<()> {
+    async fn run_matching_rounds(&mut self, texts: &[String]) -> Result<()> {
         self.open_lanes(FailureMode::Killed).await?;
         let Rounds {
             request_path,
@@ -328,7 +342,7 @@ impl LocalTest {
         let titles: Vec<String> = all.clone().map(Round::title).collect();
         for (round, title) in all.zip(&titles) {
             if texts.iter().any(|text| title.contains(text)) {
-                self.lose(round).await?;
+                self.run_round(round).await?;
                 lost += 1;
             }
         }
@@ -345,25 +359,27 @@ impl LocalTest {
     async fn start_cluster(&mut self, title: &str, volumes: Volumes) -> Result<()> {
         eprintln!("{title}");
         self.project.down(volumes).await?;
-        let (start, bound) = (Instant::now(), self.bounds.up);
+        let (start, bound) = (Instant::now(), self.limits.up);
         self.project.up(bound).await?;
         let event = "every service is ready";
-        self.score.record_event(title, event, start, bound);
+        self.results.record_event(title, event, start, bound);
         let left = bound.saturating_sub(start.elapsed());
         self.wait_healthy(left).await?;
         let event = "every member has joined and is up to date";
-        self.score.record_event(title, event, start, bound);
-        self.score.check("", title, Ok(()));
+        self.results.record_event(title, event, start, bound);
+        self.results.check("", title, Ok(()));
         Ok(())
     }
 
     /// Opens the clients that write to every service.
-    pub async fn open_lanes(&mut self, hazard: FailureMode) -> Result<()> {
-        for (place, service) in self.services.iter().enumerate() {
-            let offers = service.lanes(hazard).await;
-            let offers =
-                offers.with_context(|| format!("cannot write to {}", service.component()))?;
-            let lanes = offers.into_iter().map(|offer| Lane::new(offer, place));
+    pub async fn open_lanes(&mut self, failure_mode: FailureMode) -> Result<()> {
+        for (service_index, service) in self.services.iter().enumerate() {
+            let lane_specs = service.lanes(failure_mode).await;
+            let lane_specs =
+                lane_specs.with_context(|| format!("cannot write to {}", service.component()))?;
+            let lanes = lane_specs
+                .into_iter()
+                .map(|lane_spec| Lane::new(lane_spec, service_index));
             self.lanes.extend(lanes);
         }
         Ok(())
@@ -376,8 +392,8 @@ impl LocalTest {
 
     /// Reads back every write that was acknowledged so far.
     pub async fn read_back(&mut self, when: &str) {
-        let (services, bound) = (&self.services, self.bounds.others);
-        lane::read_back(&self.lanes, services, bound, &mut self.score, when).await;
+        let (services, bound) = (&self.services, self.limits.others);
+        lane::read_back(&self.lanes, services, bound, &mut self.results, when).await;
     }
 
     /// Waits until every member of every service has joined and is up to date.
@@ -390,7 +406,7 @@ impl LocalTest {
             let is_healthy = async || service.check_healthy(&self.project).await;
             let is_healthy = wait::until(&what, left, INTERVAL, is_healthy).await;
             if is_healthy.is_err() {
-                self.score.suspects.insert(component.to_owned());
+                self.results.suspect_components.insert(component.to_owned());
             }
             is_healthy?;
         }
@@ -398,11 +414,11 @@ impl LocalTest {
     }
 
     /// Prints the last log lines of the services whose checks failed.
-    async fn explain(&self) {
-        let suspects = &self.score.suspects;
+    async fn print_failure_logs(&self) {
+        let suspects = &self.results.suspect_components;
         let services = self.services.iter();
         let services = services.filter(|service| suspects.contains(service.component()));
         let members: Vec<String> = services.flat_map(Service::members).collect();
-        self.project.autopsy(&members).await;
+        self.project.print_diagnostics(&members).await;
     }
 }

@@ -15,24 +15,24 @@ pub struct Lock {
 
 impl Lock {
     /// Takes the lock of the engine `id`. Fails when another run on this machine holds it.
-    pub fn take(id: &str) -> Result<Self> {
-        Self::take_in(&std::env::temp_dir(), id)
+    pub fn acquire(id: &str) -> Result<Self> {
+        Self::acquire_in(&std::env::temp_dir(), id)
     }
 
-    fn take_in(directory: &Path, id: &str) -> Result<Self> {
+    fn acquire_in(directory: &Path, id: &str) -> Result<Self> {
         // An ID may contain characters with a special meaning in paths.
         let name: String = id.chars().filter(char::is_ascii_alphanumeric).collect();
         let path = directory.join(format!("lurus-e2e-{name}.lock"));
-        let cannot = || format!("cannot lock {}", path.display());
+        let error_context = || format!("cannot lock {}", path.display());
         let mut options = File::options();
         let options = options.create(true).truncate(false).write(true);
-        let file = options.open(&path).with_context(cannot)?;
+        let file = options.open(&path).with_context(error_context)?;
         match file.try_lock() {
             Ok(()) => Ok(Self { _file: file }),
             Err(TryLockError::WouldBlock) => bail!(
                 "another end-to-end test is running on this Docker host and uses the same networks and ports: wait until it has finished"
             ),
-            Err(TryLockError::Error(error)) => Err(error).with_context(cannot),
+            Err(TryLockError::Error(error)) => Err(error).with_context(error_context),
         }
     }
 }
@@ -45,14 +45,14 @@ mod tests {
     fn a_second_run_on_one_engine_is_refused_until_the_first_has_ended() {
         let directory = std::env::temp_dir();
         let engine = format!("test-{}", std::process::id());
-        let first = Lock::take_in(&directory, &engine).unwrap();
-        let Err(refusal) = Lock::take_in(&directory, &engine) else {
+        let first = Lock::acquire_in(&directory, &engine).unwrap();
+        let Err(refusal) = Lock::acquire_in(&directory, &engine) else {
             panic!("two runs hold one lock");
         };
         let refusal = refusal.to_string();
         assert!(refusal.contains("another end-to-end test"), "{refusal}");
-        assert!(Lock::take_in(&directory, "another").is_ok());
+        assert!(Lock::acquire_in(&directory, "another").is_ok());
         drop(first);
-        assert!(Lock::take_in(&directory, &engine).is_ok());
+        assert!(Lock::acquire_in(&directory, &engine).is_ok());
     }
 }

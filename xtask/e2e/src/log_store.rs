@@ -24,16 +24,16 @@ struct User {
 }
 
 /// ClickHouse's error codes for a write by a user who may only read.
-const READ_ONLY: &[&str] = &["164", "497"];
+const READ_ONLY_CODES: &[&str] = &["164", "497"];
 
 /// The error codes for a change of tables by a user who may not do this.
-const PROHIBITED: &[&str] = &["392", "497"];
+const DDL_PROHIBITED_CODES: &[&str] = &["392", "497"];
 
 /// The error codes for an unknown user. Since version 20 this is the same code as for a wrong password.
-const UNKNOWN: &[&str] = &["192", "516"];
+const UNKNOWN_USER_CODES: &[&str] = &["192", "516"];
 
 /// The beginning of the lines that this run writes.
-const LINE: &str = "lurus-e2e";
+const LINE_PREFIX: &str = "lurus-e2e";
 
 impl LogStore {
     pub fn new(entry: &contract::ClickHouse, secrets: &EnvFile, trust: &ClusterCa) -> Result<Self> {
@@ -52,11 +52,11 @@ impl LogStore {
     }
 
     /// Writes a line through each started member and reads it, and checks that forbidden actions are refused.
-    pub async fn exercise(&self, has: impl Fn(&str) -> bool) -> Vec<CheckResult> {
+    pub async fn exercise(&self, is_started: impl Fn(&str) -> bool) -> Vec<CheckResult> {
         let Self { entry, reader, .. } = self;
         let (writes, reads) = (&entry.writer.user, &reader.name);
         let mut steps = Vec::new();
-        for member in self.started(has) {
+        for member in self.started_members(is_started) {
             let service = &member.service;
             let title = |what: String| format!("{}: {what} through {service}", entry.component);
             let at = match self.trust.http(member.address.socket(), entry.tls) {
@@ -66,45 +66,51 @@ impl LogStore {
             let what = format!("{reads} reads a line that {writes} wrote");
             steps.push((title(what), self.check_written(&at, service).await));
             let what = format!("{reads} may not write");
-            let outcome = refused(&at, Some(reader), &self.insert(service), READ_ONLY).await;
+            let outcome =
+                expect_refusal(&at, Some(reader), &self.insert(service), READ_ONLY_CODES).await;
             steps.push((title(what), outcome));
             let what = format!("{writes} may not drop the table");
             let drop = format!("DROP TABLE {}", entry.table);
-            let outcome = refused(&at, Some(&self.writer), &drop, PROHIBITED).await;
+            let outcome =
+                expect_refusal(&at, Some(&self.writer), &drop, DDL_PROHIBITED_CODES).await;
             steps.push((title(what), outcome));
             let what = "a query without a user is refused".to_owned();
-            let outcome = refused(&at, None, "SELECT 1", UNKNOWN).await;
+            let outcome = expect_refusal(&at, None, "SELECT 1", UNKNOWN_USER_CODES).await;
             steps.push((title(what), outcome));
         }
         steps
     }
 
     /// Checks that each written line is still there exactly once.
-    pub async fn read_back(&self, has: impl Fn(&str) -> bool) -> Result<()> {
-        for member in self.started(has) {
+    pub async fn read_back(&self, is_started: impl Fn(&str) -> bool) -> Result<()> {
+        for member in self.started_members(is_started) {
             let at = self.trust.http(member.address.socket(), self.entry.tls)?;
-            self.read(&at, &member.service).await?;
+            self.check_line(&at, &member.service).await?;
         }
         Ok(())
     }
 
-    fn started(&self, has: impl Fn(&str) -> bool) -> impl Iterator<Item = &AddressedMember> {
+    fn started_members(
+        &self,
+        is_started: impl Fn(&str) -> bool,
+    ) -> impl Iterator<Item = &AddressedMember> {
         let members = self.entry.members.iter();
-        members.filter(move |member| has(&member.service))
+        members.filter(move |member| is_started(&member.service))
     }
 
     async fn check_written(&self, at: &Client, service: &str) -> Result<()> {
         let insert = self.insert(service);
-        let answer = asked(at, Some(&self.writer), &insert).await?;
+        let answer = send_query(at, Some(&self.writer), &insert).await?;
         ensure!(answer.status == 200, "the write: {}", describe(&answer));
-        self.read(at, service).await
+        self.check_line(at, service).await
     }
 
     /// Checks that the line that was written through a member is found once.
-    async fn read(&self, at: &Client, service: &str) -> Result<()> {
+    async fn check_line(&self, at: &Client, service: &str) -> Result<()> {
         let contract::ClickHouse { table, text, .. } = &self.entry;
-        let select = format!("SELECT count() FROM {table} WHERE {text} = '{LINE} {service}'");
-        let answer = asked(at, Some(&self.reader), &select).await?;
+        let select =
+            format!("SELECT count() FROM {table} WHERE {text} = '{LINE_PREFIX} {service}'");
+        let answer = send_query(at, Some(&self.reader), &select).await?;
         ensure!(answer.status == 200, "the read: {}", describe(&answer));
         match answer.text.trim() {
             "1" => Ok(()),
@@ -115,13 +121,18 @@ impl LogStore {
     fn insert(&self, service: &str) -> String {
         let entry = &self.entry;
         let (table, time, text) = (&entry.table, &entry.time, &entry.text);
-        format!("INSERT INTO {table} ({time}, {text}) VALUES (now(), '{LINE} {service}')")
+        format!("INSERT INTO {table} ({time}, {text}) VALUES (now(), '{LINE_PREFIX} {service}')")
     }
 }
 
 /// Checks that a query is refused with one of these errors.
-async fn refused(at: &Client, user: Option<&User>, query: &str, codes: &[&str]) -> Result<()> {
-    let answer = asked(at, user, query).await?;
+async fn expect_refusal(
+    at: &Client,
+    user: Option<&User>,
+    query: &str,
+    codes: &[&str],
+) -> Result<()> {
+    let answer = send_query(at, user, query).await?;
     ensure!(answer.status != 200, "the query was not refused");
     let code = answer.text.strip_prefix("Code: ");
     let code = code.and_then(|text| text.split(['.', ',']).next());
@@ -134,7 +145,7 @@ async fn refused(at: &Client, user: Option<&User>, query: &str, codes: &[&str]) 
 }
 
 /// Sends a query as a user. The password is in a header, so the address does not contain it.
-async fn asked(at: &Client, user: Option<&User>, query: &str) -> Result<FullResponse> {
+async fn send_query(at: &Client, user: Option<&User>, query: &str) -> Result<FullResponse> {
     let headers: Vec<(&str, &str)> = match user {
         Some(User { name, password }) => {
             vec![("X-ClickHouse-User", name), ("X-ClickHouse-Key", password)]
@@ -145,5 +156,5 @@ async fn asked(at: &Client, user: Option<&User>, query: &str) -> Result<FullResp
 }
 
 fn describe(answer: &FullResponse) -> String {
-    format!("{} {}", answer.status, answer.beginning().trim())
+    format!("{} {}", answer.status, answer.excerpt().trim())
 }

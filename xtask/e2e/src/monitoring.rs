@@ -20,9 +20,9 @@ use crate::http::Client;
 /// the information.
 pub(crate) struct Monitoring {
     collectors: Vec<MonitoredServer>,
-    told: Vec<MonitoredServer>,
+    alertmanagers: Vec<MonitoredServer>,
     /// Services that are not started. Alerts about them are ignored.
-    left_out: BTreeSet<String>,
+    skipped_services: BTreeSet<String>,
 }
 
 struct MonitoredServer {
@@ -42,7 +42,7 @@ pub(crate) enum AlertState {
 }
 
 /// The path at which Prometheus lists its targets.
-const TARGETS: &str = "/api/v1/targets?state=active";
+const TARGETS_PATH: &str = "/api/v1/targets?state=active";
 
 /// The answer of `GET /api/v1/targets`.
 #[derive(Deserialize)]
@@ -106,9 +106,9 @@ impl Monitoring {
         clients: &Clients,
         secrets: &EnvFile,
         has: impl Fn(&str) -> bool,
-        left_out: &BTreeSet<String>,
+        skipped_services: &BTreeSet<String>,
     ) -> Option<Self> {
-        let asked = |entries: &[Web]| -> Vec<MonitoredServer> {
+        let to_servers = |entries: &[Web]| -> Vec<MonitoredServer> {
             let members = entries.iter().flat_map(|entry| {
                 let user = entry.user_env.as_ref();
                 let user = user.and_then(|name| secrets.get(name).ok());
@@ -122,12 +122,13 @@ impl Monitoring {
                 })
                 .collect()
         };
-        let watch = Self {
-            collectors: asked(&clients.prometheus),
-            told: asked(&clients.alertmanager),
-            left_out: left_out.clone(),
+        let monitoring = Self {
+            collectors: to_servers(&clients.prometheus),
+            alertmanagers: to_servers(&clients.alertmanager),
+            skipped_services: skipped_services.clone(),
         };
-        (!watch.collectors.is_empty() && !watch.told.is_empty()).then_some(watch)
+        (!monitoring.collectors.is_empty() && !monitoring.alertmanagers.is_empty())
+            .then_some(monitoring)
     }
 
     /// The number of instances that all Prometheus servers see together. Fails if one does not see all its targets, except those
@@ -135,7 +136,7 @@ impl Monitoring {
     pub(crate) async fn count_targets(&self, is_away: impl Fn(&str) -> bool) -> Result<usize> {
         let mut seen = 0;
         for MonitoredServer { service, client } in &self.collectors {
-            let targets: ApiResponse<Targets> = client.json(TARGETS).await?;
+            let targets: ApiResponse<Targets> = client.get_json(TARGETS_PATH).await?;
             ensure!(
                 !targets.data.active_targets.is_empty(),
                 "{service} has no targets"
@@ -184,12 +185,16 @@ impl Monitoring {
 
     /// The state of an alert.
     pub(crate) async fn state(&self, alert: &str) -> Result<AlertState> {
-        if self.active().await?.contains(alert) {
+        if self.active_alerts().await?.contains(alert) {
             return Ok(AlertState::Received);
         }
         let rules = self.every_rule().await?;
         let on = rules.iter().any(|(_, rule)| {
-            rule.name == alert && rule.alerts.iter().any(|alert| self.is_news(alert))
+            rule.name == alert
+                && rule
+                    .alerts
+                    .iter()
+                    .any(|alert| self.is_relevant_alert(alert))
         });
         Ok(if on {
             AlertState::Pending
@@ -199,14 +204,14 @@ impl Monitoring {
     }
 
     /// The names of the alerts that any member of Alertmanager has.
-    pub(crate) async fn active(&self) -> Result<BTreeSet<String>> {
+    pub(crate) async fn active_alerts(&self) -> Result<BTreeSet<String>> {
         let mut names = BTreeSet::new();
-        for MonitoredServer { client, .. } in &self.told {
-            let alerts: Vec<Alert> = client.json("/api/v2/alerts?active=true").await?;
+        for MonitoredServer { client, .. } in &self.alertmanagers {
+            let alerts: Vec<Alert> = client.get_json("/api/v2/alerts?active=true").await?;
             names.extend(
                 alerts
                     .into_iter()
-                    .filter(|alert| self.is_news(alert))
+                    .filter(|alert| self.is_relevant_alert(alert))
                     .filter_map(|mut alert| alert.labels.remove("alertname")),
             );
         }
@@ -214,17 +219,17 @@ impl Monitoring {
     }
 
     /// Whether an alert is not about a service that is left out.
-    fn is_news(&self, alert: &Alert) -> bool {
+    fn is_relevant_alert(&self, alert: &Alert) -> bool {
         let instance = alert.labels.get("instance");
         let service = instance.and_then(|instance| instance.split(':').next());
-        service.is_none_or(|service| !self.left_out.contains(service))
+        service.is_none_or(|service| !self.skipped_services.contains(service))
     }
 
     /// Every rule, with the name of the Prometheus that evaluates it.
     async fn every_rule(&self) -> Result<Vec<(&str, Rule)>> {
         let mut found = Vec::new();
         for MonitoredServer { service, client } in &self.collectors {
-            let rules: ApiResponse<Rules> = client.json("/api/v1/rules").await?;
+            let rules: ApiResponse<Rules> = client.get_json("/api/v1/rules").await?;
             let rules = rules.data.groups.into_iter().flat_map(|group| group.rules);
             found.extend(rules.map(|rule| (service.as_str(), rule)));
         }
@@ -271,12 +276,15 @@ mod tests {
         };
         assert_eq!((silent.duration, silent.alerts.len()), (Some(60.0), 0));
         assert_eq!((recording.duration, recording.alerts.len()), (None, 0));
-        let watch = |left_out: &[&str]| Monitoring {
+        let monitoring = |skipped_services: &[&str]| Monitoring {
             collectors: Vec::new(),
-            told: Vec::new(),
-            left_out: left_out.iter().map(|&service| service.to_owned()).collect(),
+            alertmanagers: Vec::new(),
+            skipped_services: skipped_services
+                .iter()
+                .map(|&service| service.to_owned())
+                .collect(),
         };
-        assert!(watch(&[]).is_news(&firing.alerts[0]));
-        assert!(!watch(&["billing-1"]).is_news(&firing.alerts[0]));
+        assert!(monitoring(&[]).is_relevant_alert(&firing.alerts[0]));
+        assert!(!monitoring(&["billing-1"]).is_relevant_alert(&firing.alerts[0]));
     }
 }

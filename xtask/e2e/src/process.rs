@@ -12,13 +12,13 @@ struct ProcessGroup(u32);
 
 /// Ends a process group. Its programs have two seconds to tidy up. Then those that ignore SIGTERM are killed, even if this program has
 /// ended in the meantime.
-const END: &str = r#"kill -s TERM -- "-$0"; { sleep 2; kill -s KILL -- "-$0"; } &"#;
+const KILL_GROUP_SCRIPT: &str = r#"kill -s TERM -- "-$0"; { sleep 2; kill -s KILL -- "-$0"; } &"#;
 
 impl Drop for ProcessGroup {
     fn drop(&mut self) {
         // Whoever ended in the meantime needs no signal.
         let _ = std::process::Command::new("sh")
-            .args(["-c", END, &self.0.to_string()])
+            .args(["-c", KILL_GROUP_SCRIPT, &self.0.to_string()])
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
@@ -26,40 +26,40 @@ impl Drop for ProcessGroup {
     }
 }
 
-/// Runs a command that must succeed, and returns its output. `called` is its name in errors. If it fails, the error has its last
+/// Runs a command that must succeed, and returns its output. `label` is its name in errors. If it fails, the error has its last
 /// lines on standard error.
-pub async fn run(called: &str, command: Command, bound: Duration) -> Result<String> {
+pub async fn run(label: &str, command: Command, timeout: Duration) -> Result<String> {
     let program = command.as_std().get_program().display().to_string();
-    let output = output(called, &program, command, bound).await?;
+    let output = output(label, &program, command, timeout).await?;
     if !output.status.success() {
         let text = String::from_utf8_lossy(&output.stderr);
         let lines = text.lines().filter(|line| !line.trim().is_empty());
-        bail!("`{called}` failed: {}", last_lines(lines));
+        bail!("`{label}` failed: {}", last_lines(lines));
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Runs a command, which may fail. `called` is its name if it takes too long, and `program` is its name if it cannot be run.
+/// Runs a command, which may fail. `label` is its name if it takes too long, and `program` is its name if it cannot be run.
 pub async fn output(
-    called: &str,
+    label: &str,
     program: &str,
     mut command: Command,
-    bound: Duration,
+    timeout: Duration,
 ) -> Result<Output> {
-    let cannot = || format!("cannot run `{program}`");
+    let error_context = || format!("cannot run `{program}`");
     command
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .process_group(0);
-    let child = command.spawn().with_context(cannot)?;
+    let child = command.spawn().with_context(error_context)?;
     let group = child.id().map(ProcessGroup);
-    let Ok(output) = tokio::time::timeout(bound, child.wait_with_output()).await else {
-        bail!("`{called}` did not end within {} s", bound.as_secs());
+    let Ok(output) = tokio::time::timeout(timeout, child.wait_with_output()).await else {
+        bail!("`{label}` did not end within {} s", timeout.as_secs());
     };
     // The command has ended by itself: what it left running may stay.
     std::mem::forget(group);
-    output.with_context(cannot)
+    output.with_context(error_context)
 }
 
 /// The last few lines of an output, for a message.

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use clap::Parser as _;
 use lurus_commands::tool::{Arguments, Files, Refusal};
 
-use crate::arguments::ON_HOST;
+use crate::arguments::ON_HOST_ARG;
 use crate::hosts::{self, agent};
 use crate::local_test;
 
@@ -37,7 +37,7 @@ async fn tested(files: &Files, arguments: &Arguments) -> anyhow::Result<bool> {
 /// Does the work of the test on a host, if this process was started for that.
 pub fn on_host() -> Option<ExitCode> {
     let mut arguments = std::env::args_os().skip(1).peekable();
-    let is_meant = arguments.peek().is_some_and(|first| first == ON_HOST);
+    let is_meant = arguments.peek().is_some_and(|first| first == ON_HOST_ARG);
     is_meant.then(|| answer(agent::Options::parse_from(arguments)))
 }
 

@@ -33,8 +33,8 @@ pub struct Provisioner(pub(super) PathBuf);
 
 /// The program of this crate, written beside the running one, so that it is still there when the hosts are kept.
 pub(super) fn built_in() -> Result<PathBuf> {
-    let here = std::env::current_exe().context("cannot find this program")?;
-    let path = here.with_file_name("make-hosts");
+    let current_exe = std::env::current_exe().context("cannot find this program")?;
+    let path = current_exe.with_file_name("make-hosts");
     std::fs::write(&path, include_str!("hosts/make-hosts.sh"))
         .and_then(|()| std::fs::set_permissions(&path, Permissions::from_mode(0o755)))
         .with_context(|| format!("cannot write {}", path.display()))?;
@@ -42,10 +42,10 @@ pub(super) fn built_in() -> Result<PathBuf> {
 }
 
 /// The time limit for one call, which may include copying images.
-const BOUND: Duration = Duration::from_secs(180);
+const CALL_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The time limit for a command on a host.
-const COMMAND: Duration = Duration::from_secs(60);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Provisioner {
     /// Creates hosts that can read `share`, each from its name with its addresses.
@@ -58,8 +58,8 @@ impl Provisioner {
 
     /// Runs a command on a host and returns its output.
     pub async fn exec(&self, host: &str, args: &[&str]) -> Result<String> {
-        let called = format!("{} on {host}", args[0]);
-        process::run(&called, self.command(host, args), COMMAND).await
+        let label = format!("{} on {host}", args[0]);
+        process::run(&label, self.command(host, args), COMMAND_TIMEOUT).await
     }
 
     /// Prepares a command on a host.
@@ -72,14 +72,14 @@ impl Provisioner {
     /// The engine of a host.
     pub fn docker(&self, host: &str) -> Docker {
         let args = [self.0.to_string_lossy().as_ref(), "exec", host].map(str::to_owned);
-        Docker::through(args)
+        Docker::via_command(args)
     }
 
     /// Calls the program with these words.
     pub async fn call(&self, args: &[&str]) -> Result<()> {
         let mut command = Command::new(&self.0);
         command.args(args);
-        let called = format!("{} {}", self.0.display(), args[0]);
-        process::run(&called, command, BOUND).await.map(drop)
+        let label = format!("{} {}", self.0.display(), args[0]);
+        process::run(&label, command, CALL_TIMEOUT).await.map(drop)
     }
 }

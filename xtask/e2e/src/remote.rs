@@ -74,7 +74,7 @@ pub(crate) enum PortState {
 }
 
 /// The time limit for answers other than writes. Such an answer may include everything that a lane wrote.
-const REPLY: Duration = Duration::from_secs(60);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The information for starting an agent.
 #[derive(Clone, Debug)]
@@ -92,13 +92,13 @@ pub struct Agent {
     stdin: ChildStdin,
     replies: Lines<BufReader<ChildStdout>>,
     /// Whether a request was given up before its reply came.
-    is_late: bool,
+    has_pending_reply: bool,
 }
 
 impl Agent {
-    pub fn start(post: &AgentConfig) -> Result<Self> {
-        let args: Vec<&str> = post.argv.iter().map(String::as_str).collect();
-        let mut command = post.program.command(&post.host, &args);
+    pub fn start(agent_config: &AgentConfig) -> Result<Self> {
+        let args: Vec<&str> = agent_config.argv.iter().map(String::as_str).collect();
+        let mut command = agent_config.program.command(&agent_config.host, &args);
         command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -106,32 +106,38 @@ impl Agent {
             .kill_on_drop(true);
         let mut child = command
             .spawn()
-            .with_context(|| format!("cannot start an agent on {}", post.host))?;
+            .with_context(|| format!("cannot start an agent on {}", agent_config.host))?;
         let stdin = child.stdin.take().context("the agent has no input")?;
         let replies = child.stdout.take().context("the agent has no output")?;
         Ok(Self {
             _child: child,
             stdin,
             replies: BufReader::new(replies).lines(),
-            is_late: false,
+            has_pending_reply: false,
         })
     }
 
     /// Sends one request. The outer error means that the agent can no longer be used. The inner one is its answer.
-    pub async fn request<T: DeserializeOwned>(&mut self, ask: &AgentRequest) -> Result<Result<T>> {
-        if self.is_late {
+    pub async fn request<T: DeserializeOwned>(
+        &mut self,
+        request: &AgentRequest,
+    ) -> Result<Result<T>> {
+        if self.has_pending_reply {
             self.replies.next_line().await?;
         }
-        self.is_late = true;
-        let mut line = serde_json::to_string(ask)?;
+        self.has_pending_reply = true;
+        let mut line = serde_json::to_string(request)?;
         line.push('\n');
         self.stdin.write_all(line.as_bytes()).await?;
         self.stdin.flush().await?;
-        let Ok(reply) = tokio::time::timeout(REPLY, self.replies.next_line()).await else {
-            bail!("the agent did not answer within {} s", REPLY.as_secs());
+        let Ok(reply) = tokio::time::timeout(REPLY_TIMEOUT, self.replies.next_line()).await else {
+            bail!(
+                "the agent did not answer within {} s",
+                REPLY_TIMEOUT.as_secs()
+            );
         };
         let reply = reply?.context("the agent has ended")?;
-        self.is_late = false;
+        self.has_pending_reply = false;
         Ok(match serde_json::from_str(&reply)? {
             Reply::Value(value) => serde_json::from_value(value).map_err(Into::into),
             Reply::Failed(why) => Err(anyhow!(why)),
@@ -141,20 +147,20 @@ impl Agent {
 
 /// Starts an agent for one request.
 pub(crate) async fn request_once<T: DeserializeOwned>(
-    post: &AgentConfig,
-    ask: &AgentRequest,
+    agent_config: &AgentConfig,
+    request: &AgentRequest,
 ) -> Result<T> {
-    let mut agent = Agent::start(post)?;
+    let mut agent = Agent::start(agent_config)?;
     agent
-        .request(ask)
+        .request(request)
         .await
         .and_then(|answer| answer)
-        .with_context(|| format!("on {}", post.host))
+        .with_context(|| format!("on {}", agent_config.host))
 }
 
 /// A lane on another host.
 pub struct RemoteLane {
-    pub post: AgentConfig,
+    pub agent_config: AgentConfig,
     pub listed: ListedLane,
     pub agent: Option<Agent>,
 }
@@ -164,14 +170,18 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 impl RemoteLane {
     pub async fn write(&mut self, id: u64) -> Result<WriteResult> {
-        let (place, key) = (self.listed.place, self.listed.key.clone());
-        let ask = AgentRequest::Write { place, key, id };
+        let (service_index, key) = (self.listed.place, self.listed.key.clone());
+        let request = AgentRequest::Write {
+            place: service_index,
+            key,
+            id,
+        };
         // It outlives a write that times out: on a busy machine, a new one would time out while it starts.
         let agent = match &mut self.agent {
             Some(agent) => agent,
-            none => none.insert(Agent::start(&self.post)?),
+            none => none.insert(Agent::start(&self.agent_config)?),
         };
-        match agent.request(&ask).await {
+        match agent.request(&request).await {
             Ok(answer) => answer,
             Err(error) => {
                 self.agent = None;

@@ -18,10 +18,10 @@ pub struct Results {
     passed: usize,
     /// The failed checks, in order.
     pub failed: Vec<String>,
-    left_out: usize,
+    skipped: usize,
     is_interrupted: bool,
     /// The components to inspect: one of their checks failed, or the run waited too long for them.
-    pub suspects: BTreeSet<String>,
+    pub suspect_components: BTreeSet<String>,
     /// For each measured time the step, the event, the time and its limit.
     times: Vec<[String; 4]>,
 }
@@ -37,7 +37,7 @@ impl Results {
             Err(why) => {
                 eprintln!("  FAIL  {title}: {why:#}");
                 self.failed.push(format!("{title}: {why:#}"));
-                self.suspects.insert(component.to_owned());
+                self.suspect_components.insert(component.to_owned());
             }
         }
     }
@@ -50,9 +50,9 @@ impl Results {
     }
 
     /// Records that something was skipped, and why.
-    pub fn leave_out(&mut self, what: &str, why: &str) {
+    pub fn record_skip(&mut self, what: &str, why: &str) {
         eprintln!("  left out: {what} ({why})");
-        self.left_out += 1;
+        self.skipped += 1;
     }
 
     /// Records that the run cannot continue.
@@ -63,15 +63,21 @@ impl Results {
     }
 
     /// Records a measured time with its limit.
-    pub fn measure(&mut self, step: &str, event: &str, measured: Duration, bound: Duration) {
-        let (measured, bound) = (show(measured), show(bound));
-        let row = [step.to_owned(), event.to_owned(), measured, bound];
+    pub fn record_duration(
+        &mut self,
+        step: &str,
+        event: &str,
+        measured: Duration,
+        limit: Duration,
+    ) {
+        let (measured, limit) = (format_duration(measured), format_duration(limit));
+        let row = [step.to_owned(), event.to_owned(), measured, limit];
         self.times.push(row);
     }
 
     /// Records the time from `start` until an event that has just happened, with its limit.
-    pub fn record_event(&mut self, step: &str, event: &str, start: Instant, bound: Duration) {
-        self.measure(step, event, start.elapsed(), bound);
+    pub fn record_event(&mut self, step: &str, event: &str, start: Instant, limit: Duration) {
+        self.record_duration(step, event, start.elapsed(), limit);
     }
 
     /// Prints the measured times, the results of the writes, and the failed checks.
@@ -102,7 +108,7 @@ impl Results {
     }
 
     /// Deletes the project of a run, unless it is kept, and prints the last line. Returns whether every check passed.
-    pub async fn conclude(&mut self, project: &Project, is_kept: bool) -> Result<bool> {
+    pub async fn finish(&mut self, project: &Project, is_kept: bool) -> Result<bool> {
         if is_kept {
             let name = project.name();
             eprintln!(
@@ -114,11 +120,11 @@ impl Results {
                 self.abort(&why);
             }
         }
-        self.has_passed()
+        self.print_verdict()
     }
 
     /// Prints the last line of a run. Returns whether every check passed. Fails if somebody interrupted it: no other run may follow.
-    pub(crate) fn has_passed(&self) -> Result<bool> {
+    pub(crate) fn print_verdict(&self) -> Result<bool> {
         println!("{}", self.summary());
         ensure!(!self.is_interrupted, Interrupted);
         Ok(self.failed.is_empty())
@@ -127,7 +133,7 @@ impl Results {
     /// Things that were left out count neither as passed nor as failed.
     fn summary(&self) -> String {
         let tried = format!("{} passed, {} failed", self.passed, self.failed.len());
-        match self.left_out {
+        match self.skipped {
             0 => tried,
             left_out => format!("{tried}, {left_out} left out"),
         }
@@ -135,7 +141,7 @@ impl Results {
 }
 
 /// A duration with a suitable unit: `412 ms`, `7.3 s`, `60 s`.
-pub fn show(duration: Duration) -> String {
+pub fn format_duration(duration: Duration) -> String {
     let milliseconds = duration.as_millis();
     if milliseconds.is_multiple_of(1000) {
         format!("{} s", duration.as_secs())
@@ -152,14 +158,17 @@ mod tests {
 
     #[test]
     fn a_failed_check_is_counted_and_remembered() {
-        let mut score = Results::default();
-        score.check("pg", "rows", Ok(()));
-        score.check("nats", "messages", Err(anyhow::anyhow!("2 lost")));
-        score.abort(&anyhow::anyhow!("engine gone"));
-        assert_eq!(score.summary(), "1 passed, 2 failed");
-        score.leave_out("grafana", "its image cannot be had here");
-        assert_eq!(score.summary(), "1 passed, 2 failed, 1 left out");
-        assert_eq!(score.failed, ["messages: 2 lost", "engine gone"]);
-        assert_eq!(score.suspects, BTreeSet::from(["nats".to_owned()]));
+        let mut results = Results::default();
+        results.check("pg", "rows", Ok(()));
+        results.check("nats", "messages", Err(anyhow::anyhow!("2 lost")));
+        results.abort(&anyhow::anyhow!("engine gone"));
+        assert_eq!(results.summary(), "1 passed, 2 failed");
+        results.record_skip("grafana", "its image cannot be had here");
+        assert_eq!(results.summary(), "1 passed, 2 failed, 1 left out");
+        assert_eq!(results.failed, ["messages: 2 lost", "engine gone"]);
+        assert_eq!(
+            results.suspect_components,
+            BTreeSet::from(["nats".to_owned()])
+        );
     }
 }

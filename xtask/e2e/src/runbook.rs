@@ -28,27 +28,27 @@ pub struct RunbookStep {
 #[derive(Clone, Debug)]
 pub struct Line {
     pub member: String,
-    pub types: String,
+    pub command: String,
     /// The text after which a program in the foreground is ended.
-    pub until: Option<String>,
+    pub stop_text: Option<String>,
 }
 
 impl RunbookStep {
     pub fn new(target: &dyn Target, plan: &Plan, step: &Instruction) -> Self {
         let index = Index::of(plan);
         // A person looks at pages, and the command lasts as long.
-        let acts = step.actions.iter();
-        let acts = acts.filter(|(_, act)| !matches!(act, MemberAction::Visit(_)));
-        let lines = acts.filter_map(|(name, act)| {
-            let types = target.command(plan, index.find_member(name)?, act)?;
-            let in_foreground = matches!(act, MemberAction::Instead(_));
+        let actions = step.actions.iter();
+        let actions = actions.filter(|(_, action)| !matches!(action, MemberAction::PortForward(_)));
+        let lines = actions.filter_map(|(name, action)| {
+            let command = target.command(plan, index.find_member(name)?, action)?;
+            let in_foreground = matches!(action, MemberAction::RunOneOff(_));
             Some(Line {
-                until: step.until.clone().filter(|_| in_foreground),
-                ..Line::new(name, types)
+                stop_text: step.stop_marker.clone().filter(|_| in_foreground),
+                ..Line::new(name, command)
             })
         });
         Self {
-            description: step.says.to_string(),
+            description: step.description.to_string(),
             lines: lines.collect(),
             expect: step.expect.clone(),
             outputs: ExpectedOutput::of(plan),
@@ -59,11 +59,11 @@ impl RunbookStep {
 
 impl Line {
     /// A command that ends by itself.
-    pub fn new(member: &Name, types: String) -> Self {
+    pub fn new(member: &Name, command: String) -> Self {
         Self {
             member: member.to_string(),
-            types,
-            until: None,
+            command,
+            stop_text: None,
         }
     }
 }
@@ -75,8 +75,8 @@ pub fn steps(
     component: &str,
     kind: ProcedureKind,
 ) -> Vec<RunbookStep> {
-    let own = procedures(plan, component).filter(|procedure| procedure.kind == kind);
-    let steps = own.flat_map(|procedure| &procedure.steps);
+    let matching = procedures(plan, component).filter(|procedure| procedure.kind == kind);
+    let steps = matching.flat_map(|procedure| &procedure.steps);
     steps
         .map(|step| RunbookStep::new(target, plan, step))
         .collect()
@@ -88,8 +88,8 @@ pub fn procedures<'p>(
     component: &str,
 ) -> impl Iterator<Item = &'p Procedure> + use<'p> {
     let mut operations = plan.operations.iter();
-    let own = operations.find(|(name, _)| name.as_str() == component);
-    own.into_iter().flat_map(|(_, procedures)| procedures)
+    let matching = operations.find(|(name, _)| name.as_str() == component);
+    matching.into_iter().flat_map(|(_, procedures)| procedures)
 }
 
 /// The procedure with this identifier.

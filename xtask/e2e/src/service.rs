@@ -46,7 +46,7 @@ pub enum Writer {
 
 /// The time between two writes: short compared with the smallest time limit, but long enough that all writes can be read back at
 /// once.
-const INTERVAL: Duration = Duration::from_millis(25);
+const WRITE_INTERVAL: Duration = Duration::from_millis(25);
 
 /// A lane that a service offers.
 pub struct LaneSpec {
@@ -97,7 +97,7 @@ pub struct AlertCase {
     pub alert: &'static str,
     pub cause: Cause,
     /// The time from the cause until the alert's condition holds.
-    pub builds_up: Duration,
+    pub onset_delay: Duration,
 }
 
 /// A fault that lasts until it is undone.
@@ -109,7 +109,7 @@ pub enum Cause {
     Command {
         service: String,
         /// The effect of the command, printed after the name of the service.
-        does: &'static str,
+        description: &'static str,
         command: Vec<String>,
         undo: Vec<String>,
     },
@@ -119,7 +119,11 @@ impl std::fmt::Display for Cause {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Stopped(services) => write!(formatter, "{} stopped", services.join(" and ")),
-            Self::Command { service, does, .. } => write!(formatter, "{service} {does}"),
+            Self::Command {
+                service,
+                description,
+                ..
+            } => write!(formatter, "{service} {description}"),
         }
     }
 }
@@ -137,13 +141,13 @@ pub fn services(
 ) -> Result<Vec<Service>> {
     let mut services = Vec::new();
     let trust = ClusterCa::new(directory);
-    let dsns = application::postgres(directory, secrets)?;
+    let dsns = application::postgres_connections(directory, secrets)?;
     for entry in &clients.postgres {
         let pools = clients.postgres_pool.iter();
         let pools = pools.filter(|pool| pool.to == entry.component);
         let pool = pools.flat_map(|pool| &pool.members).cloned().collect();
-        let own = |config: &Config| config.get_dbname() == Some(&entry.database);
-        let (dsns, others) = dsns.iter().cloned().partition(own);
+        let is_test_database = |config: &Config| config.get_dbname() == Some(&entry.database);
+        let (dsns, other_dsns) = dsns.iter().cloned().partition(is_test_database);
         services.push(Service::Postgres(postgres::Postgres {
             entry: entry.clone(),
             password: secrets.get(&entry.password_env)?.to_owned(),
@@ -151,7 +155,7 @@ pub fn services(
             trust: trust.clone(),
             pool,
             dsns,
-            others,
+            other_dsns,
         }));
     }
     for entry in &clients.redis_cluster {
@@ -207,10 +211,10 @@ impl Service {
     }
 
     /// Checks that one client or application cannot disturb others.
-    pub async fn neighbours(&self) -> Vec<CheckResult> {
+    pub async fn check_isolation(&self) -> Vec<CheckResult> {
         match self {
             Self::Postgres(postgres) => postgres.check_pool_fairness().await.into_iter().collect(),
-            Self::Https(https) => https.neighbours().await,
+            Self::Https(https) => https.check_isolation().await,
             Self::RedisCluster(_) | Self::JetStream(_) | Self::Etcd(_) => Vec::new(),
         }
     }
@@ -227,9 +231,9 @@ impl Service {
     }
 
     /// Opens a WebSocket at `at`, a host name and a path, through the edge.
-    pub async fn upgrades(&self, at: &str) -> Vec<CheckResult> {
+    pub async fn check_websocket(&self, at: &str) -> Vec<CheckResult> {
         match self {
-            Self::Https(service) => service.upgrades(at).await,
+            Self::Https(service) => service.check_websocket(at).await,
             Self::Postgres(_) | Self::RedisCluster(_) | Self::JetStream(_) | Self::Etcd(_) => {
                 Vec::new()
             }
@@ -237,9 +241,9 @@ impl Service {
     }
 
     /// The lanes that write to the service.
-    pub async fn lanes(&self, hazard: FailureMode) -> Result<Vec<LaneSpec>> {
+    pub async fn lanes(&self, failure_mode: FailureMode) -> Result<Vec<LaneSpec>> {
         match self {
-            Self::Postgres(service) => Ok(service.lanes(hazard)),
+            Self::Postgres(service) => Ok(service.lanes(failure_mode)),
             Self::RedisCluster(service) => service.lanes().await,
             Self::JetStream(service) => Ok(service.lanes()),
             Self::Etcd(_) => Ok(Vec::new()),
@@ -338,7 +342,7 @@ impl Writer {
     /// The time between two writes.
     pub fn interval(&self) -> Duration {
         match self {
-            Self::Postgres(_) | Self::RedisCluster(_) | Self::JetStream(_) => INTERVAL,
+            Self::Postgres(_) | Self::RedisCluster(_) | Self::JetStream(_) => WRITE_INTERVAL,
             Self::Https(_) => https::Writer::INTERVAL,
             Self::Remote(writer) => writer.listed.pace,
         }

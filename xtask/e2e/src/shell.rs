@@ -15,21 +15,21 @@ use crate::process;
 pub struct LocalShell(pub PathBuf);
 
 /// The time limit for one command.
-pub const LINE: Duration = Duration::from_secs(300);
+pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(300);
 
 impl LocalShell {
     /// Runs a command that must succeed. Whoever asks before data is overwritten gets `yes` for an answer.
-    pub async fn types(&self, line: &str) -> Result<String> {
+    pub async fn run_command(&self, line: &str) -> Result<String> {
         eprintln!("    $ {line}");
         let script = format!("printf 'yes\\nyes\\n' | {{\n{line}\n}}");
         let mut command = Command::new("sh");
         command.args(["-ec", &script]).current_dir(&self.0);
-        process::run(line, command, LINE).await
+        process::run(line, command, COMMAND_TIMEOUT).await
     }
 }
 
 /// A command with other words in place of some.
-pub fn filled(line: &str, words: &[(&str, &str)]) -> String {
+pub fn substitute_words(line: &str, words: &[(&str, &str)]) -> String {
     let filled = line.split(' ').map(|word| {
         let mut words = words.iter();
         let other = words.find(|(known, _)| *known == word);
@@ -45,7 +45,7 @@ mod tests {
     #[test]
     fn only_whole_words_give_way() {
         let line = "docker compose exec -T pg-1 sh /pg-1/one-table.sh DATABASE TABLE";
-        let filled = filled(line, &[("pg-1", "pg-2"), ("TABLE", "orders")]);
+        let filled = substitute_words(line, &[("pg-1", "pg-2"), ("TABLE", "orders")]);
         let expected = "docker compose exec -T pg-2 sh /pg-1/one-table.sh DATABASE orders";
         assert_eq!(filled, expected);
     }
@@ -53,9 +53,11 @@ mod tests {
     #[tokio::test]
     async fn a_question_is_answered_and_a_failure_is_one() {
         let shell = LocalShell("/".into());
-        let asked = shell.types("pwd; read -r answer; echo \"$answer\"").await;
+        let asked = shell
+            .run_command("pwd; read -r answer; echo \"$answer\"")
+            .await;
         assert_eq!(asked.unwrap(), "/\nyes\n");
-        let failed = shell.types("echo no >&2; false").await.unwrap_err();
+        let failed = shell.run_command("echo no >&2; false").await.unwrap_err();
         assert!(failed.to_string().ends_with("failed: no"), "{failed}");
     }
 }

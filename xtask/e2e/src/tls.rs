@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 use tokio_rustls::rustls::ClientConfig;
 
 use crate::contract::Clients;
-use crate::files::sorted;
+use crate::files::sorted_entries;
 use crate::http::{Client, TrustedCas};
 
 /// The authority of the cluster. It is read for each connection, because it may be replaced.
@@ -34,10 +34,10 @@ impl ClusterCa {
 
     /// Its certificates, from the files of any member: in the folder of a host, or else in the folder itself.
     pub(crate) fn pem(&self) -> Result<Vec<u8>> {
-        let folders = sorted(&self.directory)?.into_iter();
+        let folders = sorted_entries(&self.directory)?.into_iter();
         let found = folders
             .chain([self.directory.clone()])
-            .filter_map(|folder| sorted(&folder.join("provided").join(Tls::FOLDER)).ok())
+            .filter_map(|folder| sorted_entries(&folder.join("provided").join(Tls::FOLDER)).ok())
             .flatten()
             .find_map(|member| std::fs::read(member.join("ca.crt")).ok());
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
@@ -51,7 +51,7 @@ impl ClusterCa {
     }
 
     pub(crate) fn config(&self) -> Result<ClientConfig> {
-        Ok(TrustedCas::of(&self.pem()?)?.config())
+        Ok(TrustedCas::from_pem(&self.pem()?)?.config())
     }
 
     /// A client for HTTP. With TLS, the certificate must name the address.
@@ -60,7 +60,7 @@ impl ClusterCa {
             true => Client::secure(
                 address,
                 &address.ip().to_string(),
-                &TrustedCas::of(&self.pem()?)?,
+                &TrustedCas::from_pem(&self.pem()?)?,
             ),
             false => Ok(Client::plaintext(address)),
         }
@@ -88,7 +88,7 @@ pub(crate) struct AdaptiveConnection<W: ConnectionMode> {
     link: Option<W::Link>,
     is_tls: bool,
     /// An attempt with TLS beside the plain connection, so that writes do not wait for it.
-    trying: Option<JoinHandle<Result<W::Link>>>,
+    tls_attempt: Option<JoinHandle<Result<W::Link>>>,
     polled_at: Instant,
 }
 
@@ -103,14 +103,16 @@ impl<W: ConnectionMode> AdaptiveConnection<W> {
             secure: Some(transport).filter(W::is_tls),
             link: None,
             is_tls: false,
-            trying: None,
+            tls_attempt: None,
             polled_at: Instant::now(),
         }
     }
 
     /// The connection that was kept, or a new one.
     pub(crate) async fn take(&mut self) -> Result<W::Link> {
-        if let Some(tried) = self.trying.take_if(|trying| trying.is_finished())
+        if let Some(tried) = self
+            .tls_attempt
+            .take_if(|tls_attempt| tls_attempt.is_finished())
             && let Ok(link) = tried.await?
         {
             (self.link, self.is_tls) = (Some(link), true);
@@ -144,7 +146,7 @@ impl<W: ConnectionMode> AdaptiveConnection<W> {
     }
 
     /// Whether it knows both kinds, so that a new connection may succeed where the old one cannot.
-    pub(crate) fn has_choice(&self) -> bool {
+    pub(crate) fn has_both_modes(&self) -> bool {
         self.plaintext.is_some() && self.secure.is_some()
     }
 
@@ -163,8 +165,8 @@ impl<W: ConnectionMode> AdaptiveConnection<W> {
                 false => self.plaintext.get_or_insert(transport),
             };
         }
-        if !self.is_tls && self.link.is_some() && self.trying.is_none() {
-            self.trying = self
+        if !self.is_tls && self.link.is_some() && self.tls_attempt.is_none() {
+            self.tls_attempt = self
                 .secure
                 .clone()
                 .map(|transport| tokio::spawn(transport.open()));

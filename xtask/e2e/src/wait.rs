@@ -12,28 +12,31 @@ pub const INTERVAL: Duration = Duration::from_millis(500);
 /// How long a wait goes on before it says what it waits for.
 const LOG_AFTER: Duration = Duration::from_secs(20);
 
-/// Calls `probe` every `interval` until it succeeds. Fails after `bound`, with `what` and the last error of the probe.
+/// Calls `probe` every `interval` until it succeeds. Fails after `timeout`, with `what` and the last error of the probe.
 pub async fn until(
     what: &str,
-    bound: Duration,
+    timeout: Duration,
     interval: Duration,
     mut probe: impl AsyncFnMut() -> Result<()>,
 ) -> Result<()> {
     let start = Instant::now();
-    let mut told = start;
+    let mut last_logged_at = start;
     let mut reason = anyhow!("no answer yet");
     loop {
-        let left = bound.saturating_sub(start.elapsed());
-        match tokio::time::timeout(left, probe()).await {
+        let remaining = timeout.saturating_sub(start.elapsed());
+        match tokio::time::timeout(remaining, probe()).await {
             Ok(Ok(())) => return Ok(()),
             Ok(Err(why)) => reason = why,
             Err(_) => {}
         }
-        if start.elapsed() + interval >= bound {
-            bail!("{what}: timed out after {} s: {reason:#}", bound.as_secs());
+        if start.elapsed() + interval >= timeout {
+            bail!(
+                "{what}: timed out after {} s: {reason:#}",
+                timeout.as_secs()
+            );
         }
-        if told.elapsed() > LOG_AFTER {
-            told = Instant::now();
+        if last_logged_at.elapsed() > LOG_AFTER {
+            last_logged_at = Instant::now();
             let reason = format!("{reason:#}");
             eprintln!("  not yet: {what}: {}", reason.lines().next().unwrap_or(""));
         }

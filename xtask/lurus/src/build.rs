@@ -10,7 +10,7 @@ use std::{env, fs, process};
 use lurus_inventory::{File, FileRole, MAX_BYTES};
 use walkdir::WalkDir;
 
-use crate::checkout::{SPEC, note};
+use crate::checkout::{SPEC_DIR, cargo_note_line};
 
 /// Writes the handles with which a description refers to its hosts, networks and images. Call it in the `main` of `build.rs`:
 ///
@@ -26,16 +26,16 @@ pub fn build() {
         process::exit(1);
     }
     // Cargo watches every file in the folder and below, and notices new ones. It always runs a failed script again.
-    println!("cargo:rerun-if-changed={SPEC}");
-    println!("{}", note(Path::new(".")));
+    println!("cargo:rerun-if-changed={SPEC_DIR}");
+    println!("{}", cargo_note_line(Path::new(".")));
 }
 
 /// Writes the code, or returns the errors, ready to print.
 fn compile() -> Result<(), String> {
     let failed = |error: Box<dyn Error>| format!("error: {error}\n");
-    let files = files(Path::new(SPEC)).map_err(failed)?;
+    let files = files(Path::new(SPEC_DIR)).map_err(failed)?;
     let code = lurus_inventory::compile(&files)
-        .map_err(|report| lurus_inventory::draw(&files, &report))?;
+        .map_err(|report| lurus_inventory::render_errors(&files, &report))?;
     write(&code).map_err(failed)
 }
 
@@ -49,7 +49,7 @@ fn write(code: &str) -> Result<(), Box<dyn Error>> {
 fn files(folder: &Path) -> Result<Vec<File>, Box<dyn Error>> {
     if !folder.is_dir() {
         return Err(format!(
-            "the folder `{SPEC}` with the description of hosts and clusters is missing here: `lurus new` creates one"
+            "the folder `{SPEC_DIR}` with the description of hosts and clusters is missing here: `lurus new` creates one"
         )
         .into());
     }

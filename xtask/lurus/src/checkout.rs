@@ -11,21 +11,21 @@ use std::path::Path;
 use walkdir::WalkDir;
 
 /// The folder of the description, from the root of its repository.
-pub(crate) const SPEC: &str = "spec";
+pub(crate) const SPEC_DIR: &str = "spec";
 
 /// The variable with the note.
-const NOTE: &str = "LURUS_COMPILED_FROM";
+const NOTE_VARIABLE: &str = "LURUS_COMPILED_FROM";
 
 /// The line with which the build script hands its note to cargo.
-pub(crate) fn note(root: &Path) -> String {
-    format!("cargo:rustc-env={NOTE}={}", spec_digest(root))
+pub(crate) fn cargo_note_line(root: &Path) -> String {
+    format!("cargo:rustc-env={NOTE_VARIABLE}={}", spec_digest(root))
 }
 
 /// The digest of the files in `spec/`, and the folder that has them.
 fn spec_digest(root: &Path) -> String {
     let root = root.canonicalize().unwrap_or_else(|_| root.to_owned());
     let mut digest = DefaultHasher::new();
-    let files = WalkDir::new(root.join(SPEC)).sort_by_file_name();
+    let files = WalkDir::new(root.join(SPEC_DIR)).sort_by_file_name();
     // Hidden files belong to editors, which change them at any time.
     let is_shown = |name: &std::ffi::OsStr| !name.as_encoded_bytes().starts_with(b".");
     let files = files
@@ -47,10 +47,10 @@ fn spec_digest(root: &Path) -> String {
 /// # Errors
 /// The reason why that is impossible, with what to type.
 #[cfg(feature = "commands")]
-pub fn settle(word: &str) -> Result<(), String> {
+pub fn rebuild_if_stale(word: &str) -> Result<(), String> {
     // A program that was started without cargo has no checkout.
     let root = std::env::var_os("CARGO_MANIFEST_DIR");
-    let (Ok(noted), Some(root)) = (std::env::var(NOTE), root) else {
+    let (Ok(noted), Some(root)) = (std::env::var(NOTE_VARIABLE), root) else {
         return Ok(());
     };
     let now = spec_digest(Path::new(&root));
@@ -59,5 +59,5 @@ pub fn settle(word: &str) -> Result<(), String> {
     }
     let folder = |seen: &str| seen.split_once(' ').map(|(_, folder)| folder.to_owned());
     let from = folder(&noted).filter(|from| Some(from) != folder(&now).as_ref());
-    Err(lurus_commands::start_over(word, from.as_deref()))
+    Err(lurus_commands::rebuild_and_reexec(word, from.as_deref()))
 }

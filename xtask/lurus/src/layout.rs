@@ -48,8 +48,8 @@ impl Layout {
         ];
         let chosen = all.into_iter().filter(|(is_chosen, _)| *is_chosen);
         let edits = chosen.flat_map(|(_, edits)| edits);
-        let own = edits.filter(|(file, _)| *file == path);
-        own.fold(text.to_owned(), |text, (_, edit)| edit.apply(&text))
+        let file_edits = edits.filter(|(file, _)| *file == path);
+        file_edits.fold(text.to_owned(), |text, (_, edit)| edit.apply(&text))
     }
 
     /// The text of `spec/lib.rs`.

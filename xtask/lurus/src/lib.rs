@@ -75,19 +75,19 @@ macro_rules! tests {
 
         #[test]
         fn every_cluster_passes_its_checks() {
-            $crate::checkout::settle("test").unwrap();
+            $crate::checkout::rebuild_if_stale("test").unwrap();
             LURUS_TESTS.passes_every_check();
         }
 
         #[test]
         fn the_same_description_compiles_to_the_same_files() {
-            $crate::checkout::settle("test").unwrap();
+            $crate::checkout::rebuild_if_stale("test").unwrap();
             LURUS_TESTS.is_deterministic();
         }
 
         #[test]
         fn generated_files_are_fresh() {
-            $crate::checkout::settle("test").unwrap();
+            $crate::checkout::rebuild_if_stale("test").unwrap();
             LURUS_TESTS.is_fresh();
         }
     };

@@ -72,7 +72,7 @@ struct New {
 
 fn main() -> ExitCode {
     let done = match CommandLine::parse().command {
-        Some(Word::New(new)) => make(&new),
+        Some(Word::New(new)) => create_repository(&new),
         Some(Word::OfRepository(words)) => exec_xtask(&words),
         None => exec_xtask(&["help".into()]),
     };
@@ -85,7 +85,7 @@ fn main() -> ExitCode {
     }
 }
 
-fn make(new: &New) -> Result<(), String> {
+fn create_repository(new: &New) -> Result<(), String> {
     let source = match &new.lurus {
         Some(text) => Source::parse(text)?,
         None => Source::of_this_program()?,
@@ -99,14 +99,14 @@ fn make(new: &New) -> Result<(), String> {
 
 /// Replaces this process with `cargo xtask` and these arguments.
 fn exec_xtask(args: &[OsString]) -> Result<(), String> {
-    let here = std::env::current_dir().map_err(|error| error.to_string())?;
-    let mut folders = here.ancestors();
+    let current_dir = std::env::current_dir().map_err(|error| error.to_string())?;
+    let mut folders = current_dir.ancestors();
     if !folders.any(is_repository) {
         return Err(format!(
             "neither {} nor a folder above it describes clusters (spec/lib.rs is missing)\n\n\
              lurus new shop    creates a repository with a cluster in the folder shop\n\
              lurus --help      shows all options",
-            here.display()
+            current_dir.display()
         ));
     }
     // `exec` returns only if the program cannot be started.

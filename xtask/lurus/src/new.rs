@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use crate::layout::Layout;
 use crate::source::Source;
 
-/// The files of a new repository, with their text for a repository named [`TEMPLATE`]. `tests/shop` builds it unchanged.
+/// The files of a new repository, with their text for a repository named [`TEMPLATE_NAME`]. `tests/shop` builds it unchanged.
 const FILES: [(&str, &str); 28] = [
     (
         ".github/workflows/images.yml",
@@ -88,7 +88,7 @@ const NEVER_DEPLOYED: &str = include_str!("../template/never-deployed");
 const TOOLCHAIN: &str = "rust-toolchain.toml";
 
 /// The cluster's name in the template.
-const TEMPLATE: &str = "shop";
+const TEMPLATE_NAME: &str = "shop";
 
 /// Names of crates that would conflict with a package of the same name.
 const RESERVED_NAMES: [&str; 7] = [
@@ -108,18 +108,18 @@ const RESERVED_NAMES: [&str; 7] = [
 pub(crate) fn write(folder: &Path, source: &Source, layout: Layout) -> Result<(), String> {
     let folder =
         std::path::absolute(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    let name = name_of(&folder)?;
-    let there = existing_files(&folder, &name);
-    if !there.is_empty() {
+    let name = cluster_name(&folder)?;
+    let existing = existing_files(&folder, &name);
+    if !existing.is_empty() {
         return Err(format!(
             "{} has {} already, and nothing is overwritten: choose another folder, or move these files away",
             folder.display(),
-            there.join(", ")
+            existing.join(", ")
         ));
     }
     let existed = folder.exists();
     fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    let write_result = fill(&folder, &name, source, layout);
+    let write_result = write_files(&folder, &name, source, layout);
     if write_result.is_err() && !existed {
         // Removes only the folder that it created, and only if it is empty.
         let _ = fs::remove_dir(&folder);
@@ -133,29 +133,30 @@ pub(crate) fn write(folder: &Path, source: &Source, layout: Layout) -> Result<()
 }
 
 /// Writes all files into a temporary folder, and moves them into place after cargo has found the Lurus that they name.
-fn fill(folder: &Path, name: &Name, source: &Source, layout: Layout) -> Result<(), String> {
+fn write_files(folder: &Path, name: &Name, source: &Source, layout: Layout) -> Result<(), String> {
     let failed = |error: std::io::Error| format!("{}: {error}", folder.display());
     let new = TempDir::with_prefix_in(".lurus-new-", folder).map_err(failed)?;
     for (path, text) in FILES {
         let text = layout.apply(path, text);
-        let path = new.path().join(path.replace(TEMPLATE, name.as_str()));
+        let path = new.path().join(path.replace(TEMPLATE_NAME, name.as_str()));
         fs::create_dir_all(path.parent().unwrap_or(new.path())).map_err(failed)?;
-        fs::write(&path, for_repository(&text, name, source)).map_err(failed)?;
+        fs::write(&path, render_template(&text, name, source)).map_err(failed)?;
         if text.starts_with("#!/") {
             fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).map_err(failed)?;
         }
     }
     // With the pin in place, rustup would download a toolchain here without showing progress, or fail offline.
-    let (pin, aside) = (new.path().join(TOOLCHAIN), new.path().join("pin"));
-    fs::rename(&pin, &aside).map_err(failed)?;
-    lock(new.path(), source)?;
-    fs::rename(&aside, &pin).map_err(failed)?;
+    let (pin, moved_pin) = (new.path().join(TOOLCHAIN), new.path().join("pin"));
+    fs::rename(&pin, &moved_pin).map_err(failed)?;
+    generate_lockfile(new.path(), source)?;
+    fs::rename(&moved_pin, &pin).map_err(failed)?;
     for file in paths(name) {
         let path = folder.join(&file);
         fs::create_dir_all(path.parent().unwrap_or(folder)).map_err(failed)?;
         fs::rename(new.path().join(&file), path).map_err(failed)?;
     }
-    let git = |arguments: &[&str]| runs(Command::new("git").args(arguments).current_dir(folder));
+    let git =
+        |arguments: &[&str]| succeeds(Command::new("git").args(arguments).current_dir(folder));
     if !git(&["rev-parse", "--git-dir"]) && !git(&["init", "--quiet", "--initial-branch=main"]) {
         eprintln!(
             "note: cannot create a git repository, which `cargo xtask diff --base` needs to compare with earlier commits"
@@ -165,7 +166,7 @@ fn fill(folder: &Path, name: &Name, source: &Source, layout: Layout) -> Result<(
 }
 
 /// The cluster's name, which is the name of the folder.
-fn name_of(folder: &Path) -> Result<Name, String> {
+fn cluster_name(folder: &Path) -> Result<Name, String> {
     let name = folder.file_name().unwrap_or_default().to_string_lossy();
     let refused = |why: &str| {
         format!(
@@ -187,7 +188,7 @@ fn name_of(folder: &Path) -> Result<Name, String> {
 /// The paths of all files of a new repository.
 fn paths(name: &Name) -> impl Iterator<Item = String> {
     let files = FILES.iter().map(|(path, _)| *path).chain(["Cargo.lock"]);
-    files.map(|path| path.replace(TEMPLATE, name.as_str()))
+    files.map(|path| path.replace(TEMPLATE_NAME, name.as_str()))
 }
 
 /// The files of the template that already exist in the folder.
@@ -198,17 +199,17 @@ fn existing_files(folder: &Path, name: &Name) -> Vec<String> {
 }
 
 /// The template's text with the name and the Lurus of the new repository.
-fn for_repository(text: &str, name: &Name, source: &Source) -> String {
+fn render_template(text: &str, name: &Name, source: &Source) -> String {
     let module = name.as_str().replace('-', "_");
     // The name goes first: the other replacements may contain that of the template.
-    text.replace(TEMPLATE, name.as_str())
+    text.replace(TEMPLATE_NAME, name.as_str())
         .replace(&format!("{name}::clusters"), &format!("{module}::clusters"))
         .replace("LURUS,", &format!("{source},"))
         .replace("ORIGIN", &source.repository())
 }
 
 /// Lets cargo resolve all versions and write the lock file. This way a missing Lurus is noticed before any file is written.
-fn lock(folder: &Path, source: &Source) -> Result<(), String> {
+fn generate_lockfile(folder: &Path, source: &Source) -> Result<(), String> {
     let cargo = |arguments: &[&str]| -> Result<Output, String> {
         let mut command = Command::new("cargo");
         command.arg("generate-lockfile").args(arguments);
@@ -229,7 +230,7 @@ fn lock(folder: &Path, source: &Source) -> Result<(), String> {
     ))
 }
 
-fn runs(command: &mut Command) -> bool {
+fn succeeds(command: &mut Command) -> bool {
     let quiet = command
         .stdin(Stdio::null())
         .stdout(Stdio::null())
@@ -243,7 +244,7 @@ mod tests {
 
     #[test]
     fn the_name_is_the_folders_and_one_that_a_cluster_can_have() {
-        let name = |folder: &str| name_of(Path::new(folder)).map(|name| name.to_string());
+        let name = |folder: &str| cluster_name(Path::new(folder)).map(|name| name.to_string());
         assert_eq!(name("/srv/my-shop").unwrap(), "my-shop");
         for invalid in [
             "/srv/My Shop",
@@ -264,10 +265,10 @@ mod tests {
         let name = "my-cafe".parse().unwrap();
         for (path, text) in FILES {
             let keys = text.matches("LURUS_KEY").count();
-            let text = for_repository(text, &name, &source);
+            let text = render_template(text, &name, &source);
             assert_eq!(text.matches("LURUS_KEY").count(), keys, "{path}");
             let text = text.replace("LURUS_KEY", "");
-            for old in [TEMPLATE, "LURUS", "ORIGIN", "my-cafe::"] {
+            for old in [TEMPLATE_NAME, "LURUS", "ORIGIN", "my-cafe::"] {
                 assert!(!text.contains(old), "{path}: {text}");
             }
         }
@@ -293,7 +294,7 @@ mod tests {
     #[test]
     fn a_name_may_contain_that_of_the_template() {
         let source = Source::Version("0.2.0".to_owned());
-        let text = for_repository("shop shop::clusters", &"my-shop".parse().unwrap(), &source);
+        let text = render_template("shop shop::clusters", &"my-shop".parse().unwrap(), &source);
         assert_eq!(text, "my-shop my_shop::clusters");
     }
 

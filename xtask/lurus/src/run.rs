@@ -22,7 +22,7 @@ pub fn run(clusters: fn() -> Vec<Cluster>) -> ExitCode {
     if let Some(code) = lurus_e2e::on_host() {
         return code;
     }
-    if let Err(why) = crate::checkout::settle("run") {
+    if let Err(why) = crate::checkout::rebuild_if_stale("run") {
         eprintln!("error: {why}");
         return ExitCode::FAILURE;
     }

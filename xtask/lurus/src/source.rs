@@ -18,14 +18,14 @@ pub(crate) enum Source {
     /// A commit of a git repository, with the kind of its name (`tag`, `rev` or `branch`) and the name.
     Git {
         url: String,
-        at: Option<(&'static str, String)>,
+        reference: Option<(&'static str, String)>,
     },
     /// The package `lurus` in a clone.
     Folder(PathBuf),
 }
 
 /// The folder of this package in a clone.
-const IN_CLONE: &str = "xtask/lurus";
+const PACKAGE_DIR: &str = "xtask/lurus";
 
 /// How cargo's record names the default registry, also behind a mirror.
 const CRATES_IO: &str = "registry+https://github.com/rust-lang/crates.io-index";
@@ -40,7 +40,7 @@ impl Source {
         }
         if text.contains("://") || text.starts_with("git@") {
             let (url, at) = match text.rsplit_once('#') {
-                Some((url, at)) => (url, Some((kind(at), at.to_owned()))),
+                Some((url, at)) => (url, Some((reference_kind(at), at.to_owned()))),
                 None => (text, None),
             };
             // Cargo only accepts addresses in the form of a URL.
@@ -51,12 +51,12 @@ impl Source {
                 Some((host, path)) if !url.contains("://") => format!("ssh://git@{host}/{path}"),
                 Some(_) | None => url.to_owned(),
             };
-            return Ok(Source::Git { url, at });
+            return Ok(Source::Git { url, reference: at });
         }
         let folder = fs::canonicalize(text).map_err(|error| {
             format!("--lurus {text} is not a version or a URL, and cannot be opened as a folder: {error}")
         })?;
-        let candidates = [folder.join(IN_CLONE), folder.clone()];
+        let candidates = [folder.join(PACKAGE_DIR), folder.clone()];
         let package = candidates.into_iter().find(|folder| is_lurus(folder));
         package.map(Source::Folder).ok_or_else(|| {
             format!(
@@ -73,7 +73,7 @@ impl Source {
         let installed = env::current_exe().ok().and_then(|program| {
             let root = program.parent()?.parent()?;
             let notes = fs::read_to_string(root.join(".crates.toml")).ok()?;
-            noted(&notes)
+            installed_source(&notes)
         });
         // If cargo started the program in a clone.
         let in_clone = || {
@@ -94,7 +94,9 @@ impl Source {
             Source::Git { url, .. } if url.starts_with("http") => format!("<{url}>"),
             Source::Git { url, .. } => format!("`{url}`"),
             Source::Folder(folder) => {
-                let root = folder.ancestors().nth(Path::new(IN_CLONE).iter().count());
+                let root = folder
+                    .ancestors()
+                    .nth(Path::new(PACKAGE_DIR).iter().count());
                 format!("`{}`", root.unwrap_or(folder).display())
             }
         }
@@ -105,19 +107,22 @@ impl Source {
 impl fmt::Display for Source {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Source::Version(version) => write!(f, "version = {}", quoted(version)),
-            Source::Git { url, at } => {
-                write!(f, "git = {}", quoted(url))?;
-                at.iter()
-                    .try_for_each(|(kind, name)| write!(f, ", {kind} = {}", quoted(name)))
+            Source::Version(version) => write!(f, "version = {}", toml_string(version)),
+            Source::Git { url, reference } => {
+                write!(f, "git = {}", toml_string(url))?;
+                reference
+                    .iter()
+                    .try_for_each(|(kind, name)| write!(f, ", {kind} = {}", toml_string(name)))
             }
-            Source::Folder(folder) => write!(f, "path = {}", quoted(&folder.to_string_lossy())),
+            Source::Folder(folder) => {
+                write!(f, "path = {}", toml_string(&folder.to_string_lossy()))
+            }
         }
     }
 }
 
 /// A string of TOML.
-fn quoted(text: &str) -> String {
+fn toml_string(text: &str) -> String {
     let mut out = String::from('"');
     for c in text.chars() {
         match c {
@@ -130,7 +135,7 @@ fn quoted(text: &str) -> String {
 }
 
 /// A hash is a `rev`; other names are tags of releases.
-fn kind(name: &str) -> &'static str {
+fn reference_kind(name: &str) -> &'static str {
     let is_hash = name.len() >= 7 && name.bytes().all(|byte| byte.is_ascii_hexdigit());
     if is_hash { "rev" } else { "tag" }
 }
@@ -141,14 +146,14 @@ fn is_lurus(folder: &Path) -> bool {
 }
 
 /// The source in cargo's record, whose keys are `lurus 0.2.0 (git+https://example.com/lurus.git?tag=v0.2.0#1234abc)`.
-fn noted(notes: &str) -> Option<Source> {
+fn installed_source(notes: &str) -> Option<Source> {
     let table = DeTable::parse(notes).ok()?.into_inner();
     let packages = table.get("v1")?.get_ref().as_table()?;
     // A record of another version is that of a program which this one was copied over.
-    let own = format!("lurus {VERSION} (");
+    let key_prefix = format!("lurus {VERSION} (");
     let source = packages
         .keys()
-        .find_map(|key| key.get_ref().strip_prefix(own.as_str()))?;
+        .find_map(|key| key.get_ref().strip_prefix(key_prefix.as_str()))?;
     let source = source.strip_suffix(')')?;
     if let Some(path) = source.strip_prefix("path+file://") {
         let path = path.split('#').next()?.replace("%20", " ");
@@ -163,7 +168,7 @@ fn noted(notes: &str) -> Option<Source> {
     let (kind, name) = tag.unwrap_or(("rev", rev));
     Some(Source::Git {
         url: url.to_owned(),
-        at: Some((kind, name.to_owned())),
+        reference: Some((kind, name.to_owned())),
     })
 }
 
@@ -177,7 +182,7 @@ mod tests {
             let notes = format!(
                 "[v1]\n\"b 1.0.0 (x)\" = [\"b\"]\n\"lurus {VERSION} ({source})\" = [\"lurus\"]\n"
             );
-            noted(&notes).unwrap().to_string()
+            installed_source(&notes).unwrap().to_string()
         };
         assert_eq!(
             said("registry+https://github.com/rust-lang/crates.io-index"),
@@ -202,7 +207,7 @@ mod tests {
             format!("lurus 0.2.0 ({CRATES_IO})"),
         ] {
             assert_eq!(
-                noted(&format!("[v1]\n\"{key}\" = [\"lurus\"]\n")),
+                installed_source(&format!("[v1]\n\"{key}\" = [\"lurus\"]\n")),
                 None,
                 "{key}"
             );
@@ -244,6 +249,6 @@ mod tests {
 
     #[test]
     fn a_strange_name_stays_text() {
-        assert_eq!(quoted("a\"b\\\n"), r#""a\"b\\\u000A""#);
+        assert_eq!(toml_string("a\"b\\\n"), r#""a\"b\\\u000A""#);
     }
 }

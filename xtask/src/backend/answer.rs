@@ -1,6 +1,6 @@
 //! The answer to a yes-or-no question. `ask` of `calls.sh` decides it, so that a script decides as the command does.
 
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 use crate::backend::shell::Shell;
 
@@ -18,7 +18,7 @@ impl Answer {
     pub(crate) fn from_probe(shell: &Shell<'_>, line: &str) -> Self {
         Self::parse(
             shell
-                .ask(&Self::probe_line(line))
+                .query(&Self::probe_line(line))
                 .as_deref()
                 .map_err(String::as_str),
         )
@@ -26,7 +26,7 @@ impl Answer {
 
     /// The line that prints `yes` or `no` for such a test, or fails.
     pub(crate) fn probe_line(test: &str) -> String {
-        quoted(&["ask", test]) + "; case $? in 0) echo yes ;; 1) echo no ;; *) exit 1 ;; esac"
+        shell_line(&["ask", test]) + "; case $? in 0) echo yes ;; 1) echo no ;; *) exit 1 ;; esac"
     }
 
     pub(crate) fn parse(printed: Result<&str, &str>) -> Self {
@@ -40,7 +40,7 @@ impl Answer {
 
 /// Whether a test that has failed with this exit code and output has said nothing, as `ask` of `calls.sh` has it. A member that is
 /// stopped says no.
-pub(crate) fn is_unanswered(code: Option<i32>, printed: &str) -> bool {
+pub(crate) fn is_inconclusive(code: Option<i32>, printed: &str) -> bool {
     const STOPPED: [&str; 6] = [
         "is not running",
         "is restarting",

@@ -42,17 +42,18 @@ pub(crate) fn health_check(
         workloads.any(|group| &group.component == component && !group.volumes.is_empty());
     let limit = TIMEOUTS[usize::from(has_data)];
     let steps = plan.gates(component).into_iter();
-    let steps = steps.filter(|step| !(when.settings_pending && step.gate.only_settled));
+    let steps = steps.filter(|step| !(when.settings_pending && step.gate.only_after_rollout));
     let lines = steps.filter_map(|step| {
-        let acts = step.actions.iter();
-        let acts = acts.map(|(name, act)| target.command(plan, index.find_member(name)?, act));
-        let typed: Vec<String> = acts.collect::<Option<_>>()?;
-        let among_older = step.gate.among_older.as_deref();
+        let actions = step.actions.iter();
+        let actions =
+            actions.map(|(name, action)| target.command(plan, index.find_member(name)?, action));
+        let typed: Vec<String> = actions.collect::<Option<_>>()?;
+        let among_older = step.gate.mixed_version_output.as_deref();
         let expect = among_older.filter(|_| when.older_members);
         let what = format!("{component} to pass its check ({})", step.gate.claim);
         // Some programs do not end their last line.
         let typed = typed.join("; echo; ");
-        Some(expected.awaits(&what, limit, &typed, expect.unwrap_or(step.expect)))
+        Some(expected.poll_with_description(&what, limit, &typed, expect.unwrap_or(step.expect)))
     });
     lines.collect()
 }
@@ -115,7 +116,7 @@ mod tests {
             let line = format!("{clock}; ready '{states}' lurus-shop a pg-1 pg-2");
             run(&line, &[("a", &members)]).0
         };
-        assert!(include_str!("waits.sh").contains(Container::STATES));
+        assert!(include_str!("waits.sh").contains(Container::STATES_FORMAT));
         assert!(is_ready(&[Server], "pg-2:running::0"));
         for other in ["running:starting:0", "running:unhealthy:0", "exited::0"] {
             assert!(!is_ready(&[Server], &format!("pg-2:{other}")), "{other}");
@@ -194,7 +195,7 @@ mod tests {
         let compiled = crate::fixture::minimal();
         let expected = super::ExpectedOutput::of(&compiled.plans["hosts"]);
         let typed = "echo pg-1 [up]; echo pg-2 down";
-        let line = expected.awaits("pg", "20", typed, "pg-1 … [up]\npg-2 … [up]");
+        let line = expected.poll_with_description("pg", "20", typed, "pg-1 … [up]\npg-2 … [up]");
         let lacks = "expected: `NAME … [up]` (found 1 of 2)";
         let lines = [
             "waiting at most 20 s for pg",

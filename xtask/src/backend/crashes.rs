@@ -1,8 +1,8 @@
 //! Fails a release whose instances crash after they have become ready. The functions are in `crashes.sh`.
 
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
-use super::runtime::{FIRST_UPTIME, Runtime, UPTIME, is_unchecked};
+use super::runtime::{FIRST_MIN_UPTIME, MIN_UPTIME, Runtime, is_unchecked};
 use crate::step::{Action, Restart, Step};
 
 /// The line that remembers the restart count of a released instance.
@@ -13,7 +13,7 @@ pub(crate) fn record_restarts(runtime: &dyn Runtime, one: &Restart<'_>) -> Optio
 /// The step that fails if a released instance has restarted since then.
 pub(crate) fn check(runtime: &dyn Runtime, one: &Restart<'_>, is_first: bool) -> Option<Step> {
     let seconds = if is_first && is_unchecked(one.workload) {
-        FIRST_UPTIME - UPTIME
+        FIRST_MIN_UPTIME - MIN_UPTIME
     } else {
         0
     };
@@ -27,5 +27,5 @@ pub(crate) fn check(runtime: &dyn Runtime, one: &Restart<'_>, is_first: bool) ->
 fn call(function: &str, runtime: &dyn Runtime, one: &Restart<'_>) -> Option<String> {
     let host = runtime.docker_host(one).filter(|_| one.is_release())?;
     let project = runtime.plan().identity().project();
-    Some(quoted(&[function, &project, host, one.name()]))
+    Some(shell_line(&[function, &project, host, one.name()]))
 }

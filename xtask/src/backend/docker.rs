@@ -53,13 +53,13 @@ impl LocalProject {
                 workspace.display_path(&file)
             )));
         }
-        let variables = variables(&folder)?;
+        let variables = required_variables(&folder)?;
         ensure_available()?;
         Ok(LocalProject { file, variables })
     }
 
     /// The failure of a command of compose, as a person would type it.
-    pub(crate) fn failed(&self, workspace: &Workspace, command: &str) -> Failure {
+    pub(crate) fn compose_failure(&self, workspace: &Workspace, command: &str) -> Failure {
         let file = workspace.display_path(&self.file);
         Failure::Machine(format!(
             "`docker compose -f {file} {command}` failed; its output is above"
@@ -68,7 +68,8 @@ impl LocalProject {
 
     /// Fails if a port or an address range of the cluster is taken. The generated script prints which, and its warnings.
     pub(crate) fn ensure_ports_free(&self) -> Result<(), Failure> {
-        let answer = ask(environment::sh().arg(self.file.with_file_name(CHECK_MACHINE)))?;
+        let answer =
+            run_with_timeout(environment::sh().arg(self.file.with_file_name(CHECK_MACHINE)))?;
         eprint(&answer.stderr);
         match answer.status.success() {
             true => Ok(()),
@@ -122,7 +123,7 @@ impl LocalProject {
     /// Recreates the members whose image [is replaced](images::is_replaced).
     pub(crate) fn recreate_replaced(&self, files: &ComposeFile) -> Result<ExitStatus, Failure> {
         let format = "{{.Label \"com.docker.compose.service\"}} {{.Image}}";
-        let mut list = Container::list_as(files.name.as_deref(), format);
+        let mut list = Container::list_args_with_format(files.name.as_deref(), format);
         list.extend(
             [
                 "--no-trunc",
@@ -153,8 +154,8 @@ impl LocalProject {
         for name in &self.variables {
             command.env_remove(name);
         }
-        command.envs(images::REPRODUCIBLE);
-        command.status().map_err(missing)
+        command.envs(images::REPRODUCIBLE_BUILD_ENV);
+        command.status().map_err(spawn_failure)
     }
 
     /// What the engine answers to this line of the shell, without variables that Compose would prefer to the secrets.
@@ -164,13 +165,13 @@ impl LocalProject {
         for name in &self.variables {
             command.env_remove(name);
         }
-        ask(&mut command)
+        run_with_timeout(&mut command)
     }
 
     /// Stops and removes every container and network. Compose prints its progress.
     pub(crate) fn down(&self, option: Option<&str>) -> Result<ExitStatus, Failure> {
         let mut command = self.command(&["down", "--remove-orphans"]);
-        command.args(option).status().map_err(missing)
+        command.args(option).status().map_err(spawn_failure)
     }
 
     /// Deletes the project's volumes that no container has. `down --volumes` leaves those of members that are no longer described.
@@ -192,12 +193,12 @@ impl LocalProject {
 
     /// The combined content of the compose files.
     pub(crate) fn files(&self) -> Result<ComposeFile, Failure> {
-        self.config().map(ComposeFile::of)
+        self.config().map(ComposeFile::from_config_json)
     }
 
     fn config(&self) -> Result<serde_json::Value, Failure> {
         let mut command = self.command(&["config", "--format", "json"]);
-        let text = ask(&mut command)?.succeeded("docker compose config")?;
+        let text = run_with_timeout(&mut command)?.succeeded("docker compose config")?;
         // The text is not printed, because it may contain values of secrets.
         serde_json::from_str(&text).map_err(|_| {
             let why =
@@ -220,7 +221,7 @@ impl LocalProject {
 pub(crate) fn containers(files: &ComposeFile) -> Result<Vec<Container>, Failure> {
     let project = files.name.as_deref().unwrap_or_default();
     // What an interrupted migration has left has the labels of an instance.
-    let mut list = Container::list(project);
+    let mut list = Container::list_args(project);
     list.extend(["--filter", "label=com.docker.compose.oneoff=False"].map(str::to_owned));
     let text = docker(list)?.succeeded("docker ps")?;
     Container::parse(&text)
@@ -228,7 +229,7 @@ pub(crate) fn containers(files: &ComposeFile) -> Result<Vec<Container>, Failure>
 }
 
 /// The last line that the health check of a container printed.
-pub(crate) fn last_health(container: &Container) -> Option<String> {
+pub(crate) fn last_health_output(container: &Container) -> Option<String> {
     let format = "{{if .State.Health}}{{range .State.Health.Log}}{{.Output}}\n{{end}}{{end}}";
     let answer = docker(["inspect", "--format", format, &container.id]).ok()?;
     let last = answer
@@ -239,10 +240,10 @@ pub(crate) fn last_health(container: &Container) -> Option<String> {
 }
 
 pub(crate) fn last_lines(container: &Container) -> Vec<String> {
-    let Ok(answer) = docker(container.log()) else {
+    let Ok(answer) = docker(container.log_args()) else {
         return Vec::new();
     };
-    let lines = Container::in_order(&answer.stdout, &answer.stderr);
+    let lines = Container::sort_log_lines(&answer.stdout, &answer.stderr);
     lines.into_iter().map(str::to_owned).collect()
 }
 
@@ -259,7 +260,7 @@ pub(crate) fn query(arguments: &[&str]) -> Result<String, Failure> {
 fn docker<T: AsRef<OsStr>>(
     arguments: impl IntoIterator<Item = T>,
 ) -> Result<DockerOutput, Failure> {
-    ask(environment::docker().args(arguments))
+    run_with_timeout(environment::docker().args(arguments))
 }
 
 pub(crate) struct DockerOutput {
@@ -282,14 +283,14 @@ impl DockerOutput {
 }
 
 /// Runs a command that should end soon, and kills it if it does not.
-fn ask(command: &mut Command) -> Result<DockerOutput, Failure> {
+fn run_with_timeout(command: &mut Command) -> Result<DockerOutput, Failure> {
     let start = Instant::now();
     let mut child = command
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .map_err(missing)?;
+        .map_err(spawn_failure)?;
     let (out, err) = (
         spawn_reader(child.stdout.take()),
         spawn_reader(child.stderr.take()),
@@ -344,7 +345,7 @@ pub(crate) fn ensure_available() -> Result<(), Failure> {
     Ok(())
 }
 
-fn missing(error: io::Error) -> Failure {
+fn spawn_failure(error: io::Error) -> Failure {
     Failure::Machine(if error.kind() == io::ErrorKind::NotFound {
         "there is no `docker` on the PATH: install Docker Engine with its compose plugin (https://docs.docker.com/engine/install/)".to_owned()
     } else {
@@ -353,7 +354,7 @@ fn missing(error: io::Error) -> Failure {
 }
 
 /// The variables that the compose files of a folder require: `${NAME:?…}`.
-fn variables(folder: &Utf8Path) -> Result<BTreeSet<String>, Failure> {
+fn required_variables(folder: &Utf8Path) -> Result<BTreeSet<String>, Failure> {
     let mut variables = BTreeSet::new();
     for entry in folder.read_dir_utf8()? {
         let path = entry?.into_path();
@@ -380,7 +381,7 @@ mod tests {
         let text = "x: \"${A:?run it}:${B_2:?run it}\"\ny: \"$${NOT} ${DEFAULT:-d}\"\n";
         fs::write(path.join("docker-compose.a.yml"), text).unwrap();
         fs::write(path.join("notes.txt"), "${C:?no}").unwrap();
-        let found: Vec<String> = variables(path).unwrap().into_iter().collect();
+        let found: Vec<String> = required_variables(path).unwrap().into_iter().collect();
         assert_eq!(found, ["A", "B_2"]);
     }
 }

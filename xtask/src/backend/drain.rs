@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Draining, Member, Plan, Text, Workload};
 use lurus_spec::targets::Target;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 use crate::step::{Action, Stage};
 
@@ -35,11 +35,11 @@ pub(crate) fn drain(
         });
         if let Some(seconds) = limits.max() {
             let args = with_arguments(&draining.drain, seconds, &servers(draining, members));
-            lines.extend(on_edges(target, plan, edge, &args, without));
+            lines.extend(edge_command(target, plan, edge, &args, without));
         }
     }
     let waits = waits.values().map(|(proxy, args)| (*proxy, &args[..]));
-    lines.extend(in_members(target, plan, waits, without));
+    lines.extend(proxy_command(target, plan, waits, without));
     lines
 }
 
@@ -84,7 +84,7 @@ pub(crate) fn drain_by_name(
             .iter()
             .filter(|one| !runs(one))
             .map(|one| one.host.to_string());
-        on_edges(
+        edge_command(
             target,
             plan,
             edge,
@@ -131,8 +131,8 @@ pub(crate) fn undrain(
     let lines = edges(plan).filter_map(|(edge, draining)| {
         let servers = Some(servers(draining, members)).filter(|servers| !servers.is_empty())?;
         let is_proxied = members.iter().any(|member| {
-            let mut own = draining.servers.get(&member.name).into_iter().flatten();
-            own.any(|server| *server != member.name)
+            let mut member_servers = draining.servers.get(&member.name).into_iter().flatten();
+            member_servers.any(|server| *server != member.name)
         });
         let delay = if is_proxied {
             draining.proxy_delay.as_secs()
@@ -140,7 +140,7 @@ pub(crate) fn undrain(
             0
         };
         let args = with_arguments(&draining.undrain, delay, &servers);
-        on_edges(target, plan, edge, &args, without)
+        edge_command(target, plan, edge, &args, without)
     });
     lines.collect()
 }
@@ -149,7 +149,7 @@ pub(crate) fn undrain(
 pub(crate) fn undrain_all(target: &dyn Target, plan: &Plan, without: &[String]) -> Vec<String> {
     let lines = edges(plan).filter_map(|(edge, draining)| {
         let args = with_arguments(&draining.undrain, 0, &BTreeSet::new());
-        on_edges(target, plan, edge, &args, without)
+        edge_command(target, plan, edge, &args, without)
     });
     lines.collect()
 }
@@ -164,7 +164,7 @@ pub(crate) fn undrain_by_name(
     let lines = edges(plan)
         .filter(|_| !servers.is_empty())
         .filter_map(|(edge, draining)| {
-            on_edges(
+            edge_command(
                 target,
                 plan,
                 edge,
@@ -176,7 +176,11 @@ pub(crate) fn undrain_by_name(
 }
 
 /// The command with which a load balancer runs the readiness check of a member. It also succeeds if that load balancer is down.
-pub(crate) fn check(target: &dyn Target, plan: &Plan, member: &Member) -> Option<String> {
+pub(crate) fn readiness_command(
+    target: &dyn Target,
+    plan: &Plan,
+    member: &Member,
+) -> Option<String> {
     let others = plan.workloads.iter();
     let mut others =
         others.filter(|other| other.members.iter().all(|item| item.name != member.name));
@@ -186,10 +190,10 @@ pub(crate) fn check(target: &dyn Target, plan: &Plan, member: &Member) -> Option
         let drained = edge
             .draining
             .as_ref()
-            .and_then(|item| item.checks.get(&member.name));
-        let args = drained.or(edge.serving.get(&member.name))?;
+            .and_then(|item| item.readiness_checks.get(&member.name));
+        let args = drained.or(edge.serving_checks.get(&member.name))?;
         let check = target.query_command(plan, asker, args)?;
-        let is_down = quoted(&["is_down", &is_up(target, plan, asker)?]);
+        let is_down = shell_line(&["is_down", &is_up(target, plan, asker)?]);
         Some(format!("{check} || {is_down}"))
     })
 }
@@ -218,7 +222,7 @@ fn with_arguments(command: &[String], seconds: u64, servers: &BTreeSet<&Name>) -
 }
 
 /// The line that runs a command in all members of a load balancer.
-fn on_edges(
+fn edge_command(
     target: &dyn Target,
     plan: &Plan,
     edge: &Workload,
@@ -226,11 +230,11 @@ fn on_edges(
     without: &[String],
 ) -> Option<String> {
     let commands = edge.members.iter().map(|member| (member, command));
-    in_members(target, plan, commands, without)
+    proxy_command(target, plan, commands, without)
 }
 
 /// The line that runs a command in each of these proxies, all at once.
-fn in_members<'a>(
+fn proxy_command<'a>(
     target: &dyn Target,
     plan: &Plan,
     commands: impl Iterator<Item = (&'a Member, &'a [Text])>,
@@ -244,5 +248,5 @@ fn in_members<'a>(
         args.push(is_up(target, plan, member)?);
     }
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
-    (!args.is_empty()).then(|| format!("on_edges {}", quoted(&args)))
+    (!args.is_empty()).then(|| format!("on_edges {}", shell_line(&args)))
 }

@@ -1,11 +1,11 @@
 //! The steps that take a host out of service, reboot it, and put it back.
 
 use lurus_spec::plan::{Member, Plan, Workload};
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
 use super::drain;
 use super::runtime::{Runtime, restart_time};
-use crate::step::{Action, Purpose, Reason, Restart, Step, Subject};
+use crate::step::{Action, DowntimePurpose, Restart, RestartReason, Step, Subject};
 use crate::system::remote::Root;
 use crate::system::target::On;
 
@@ -16,7 +16,7 @@ pub(crate) const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 
 pub(crate) struct HostSteps<'a> {
     pub(crate) runtime: &'a dyn Runtime,
-    pub(crate) on: On,
+    pub(crate) target: On,
     pub(crate) name: &'a str,
     /// The members that run there until they are stopped.
     pub(crate) members: Vec<(&'a Workload, &'a Member)>,
@@ -24,21 +24,21 @@ pub(crate) struct HostSteps<'a> {
 
 impl HostSteps<'_> {
     pub(crate) fn mark_for_reboot(&self) -> Step {
-        let mark = Hosts::reboot_mark(self.plan());
+        let mark = Hosts::reboot_marker(self.plan());
         let line = Root(self.name).script(MARKS, &["remember_boot", &mark]);
         Step::new(Action::MarkForReboot(self.name.to_owned()), vec![line])
     }
 
-    pub(crate) fn unmark(&self) -> Step {
-        let line = Root(self.name).run(&["rm", "-f", &Hosts::reboot_mark(self.plan())]);
+    pub(crate) fn clear_reboot_mark(&self) -> Step {
+        let line = Root(self.name).run(&["rm", "-f", &Hosts::reboot_marker(self.plan())]);
         Step::new(Action::Unmark(self.name.to_owned()), vec![line])
     }
 
-    pub(crate) fn drain(&self, purpose: Purpose, awaits_tasks: bool) -> Step {
+    pub(crate) fn drain(&self, purpose: DowntimePurpose, awaits_tasks: bool) -> Step {
         let (plan, name) = (self.plan(), self.name);
-        let mark = Hosts::maintenance_mark(plan);
-        let mut lines = vec![Root(name).script(MARKS, &["take_out", &mark, purpose.word()])];
-        if self.on == On::K3s {
+        let mark = Hosts::maintenance_marker(plan);
+        let mut lines = vec![Root(name).script(MARKS, &["take_out", &mark, purpose.as_str()])];
+        if self.target == On::K3s {
             lines.push(format!("kubectl cordon {name}"));
         } else if awaits_tasks {
             let project = format!(
@@ -63,7 +63,7 @@ impl HostSteps<'_> {
     }
 
     pub(crate) fn stop(&self) -> Step {
-        let lines = match self.on {
+        let lines = match self.target {
             On::K3s => self.evict_pods(),
             On::Hosts | On::Local => self.stop_containers(),
         };
@@ -78,13 +78,13 @@ impl HostSteps<'_> {
         );
         // A disruption budget lets one member of a group go, but a host may have several, as of a Redis Cluster. The
         // checks have shown that the others are healthy. Other people's pods keep their budgets.
-        let own = format!(
+        let selector = format!(
             "app.kubernetes.io/managed-by={},app.kubernetes.io/instance={}",
-            plan.identity().word(),
+            plan.identity().label_prefix(),
             plan.cluster
         );
         vec![
-            format!("{drain} --disable-eviction --pod-selector {own}"),
+            format!("{drain} --disable-eviction --pod-selector {selector}"),
             drain,
         ]
     }
@@ -93,7 +93,7 @@ impl HostSteps<'_> {
     fn stop_containers(&self) -> Vec<String> {
         let (plan, members) = (self.plan(), &self.members);
         let all: Vec<&Member> = members.iter().map(|(_, member)| *member).collect();
-        let mut lines = self.units("stop");
+        let mut lines = self.systemd_lines("stop");
         lines.extend(drain::drain(
             self.runtime.target(),
             plan,
@@ -126,7 +126,7 @@ impl HostSteps<'_> {
 
     /// The exit code of ssh does not tell whether a host has rebooted. Its boot ID does.
     pub(crate) fn reboot(&self) -> Step {
-        let (name, mark) = (self.name, Hosts::reboot_mark(self.plan()));
+        let (name, mark) = (self.name, Hosts::reboot_marker(self.plan()));
         let line = Root(name).script(MARKS, &["reboot_once", &mark]);
         let lines = vec![
             format!("{line} || [ $? = 255 ]"),
@@ -135,10 +135,10 @@ impl HostSteps<'_> {
         Step::new(Action::Reboot(name.to_string()), lines)
     }
 
-    pub(crate) fn undrain(&self, ends: Purpose) -> Step {
+    pub(crate) fn undrain(&self, ends: DowntimePurpose) -> Step {
         let (plan, name) = (self.plan(), self.name);
         let mut lines = Vec::new();
-        if self.on == On::K3s {
+        if self.target == On::K3s {
             let ready = r#"{.status.conditions[?(@.type=="Ready")].status}"#;
             // The status from before the reboot lasts for a while.
             let node = format!(
@@ -164,11 +164,11 @@ impl HostSteps<'_> {
                 &all,
                 self.runtime.down_hosts(),
             ));
-            lines.extend(self.units("start"));
+            lines.extend(self.systemd_lines("start"));
         }
-        lines.push(Root(name).run(&["rm", "-f", &Hosts::maintenance_mark(plan)]));
-        if ends == Purpose::Maintenance {
-            lines.extend(self.unmark().lines);
+        lines.push(Root(name).run(&["rm", "-f", &Hosts::maintenance_marker(plan)]));
+        if ends == DowntimePurpose::Maintenance {
+            lines.extend(self.clear_reboot_mark().lines);
         }
         let action = Action::PutBack(name.to_owned(), Subject::all(&self.members), ends);
         self.with_member_timeout(Step::new(action, lines))
@@ -179,7 +179,7 @@ impl HostSteps<'_> {
         let members = self.members.iter().map(|(workload, member)| Restart {
             workload,
             member,
-            reason: Reason::Requested,
+            reason: RestartReason::Requested,
             is_running: false,
         });
         let edges = self
@@ -205,17 +205,18 @@ impl HostSteps<'_> {
     }
 
     /// The lines for the programs that run on a host itself, such as the holder of a virtual IP.
-    fn units(&self, verb: &str) -> Vec<String> {
+    fn systemd_lines(&self, verb: &str) -> Vec<String> {
         let services = self.plan().host_services.iter();
-        let own = services.filter(|service| service.member.host.as_str() == self.name);
-        own.map(|service| Root(self.name).run(&["systemctl", verb, service.unit]))
+        let host_services = services.filter(|service| service.member.host.as_str() == self.name);
+        host_services
+            .map(|service| Root(self.name).run(&["systemctl", verb, service.unit]))
             .collect()
     }
 
     fn with_member_timeout(&self, step: Step) -> Step {
         let members = self.members.iter();
         members.fold(step, |step, (group, _)| {
-            step.allowing(restart_time(group, None))
+            step.with_extra_time(restart_time(group, None))
         })
     }
 
@@ -226,5 +227,5 @@ impl HostSteps<'_> {
 
 /// The line that repeats a command until it prints nothing.
 pub(crate) fn wait_until_empty(what: &str, seconds: u32, line: &str) -> String {
-    quoted(&["awaits", what, &seconds.to_string(), line])
+    shell_line(&["awaits", what, &seconds.to_string(), line])
 }

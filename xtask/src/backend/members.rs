@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 
 use lurus_spec::plan::{Kind, Member, MemberAction, Workload};
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 use super::runtime::{Readiness, Runtime, restart_time};
 use super::{crashes, drain};
-use crate::step::{Action, Outgoing, Reason, Restart, Stage, Step, Subject, leader_check};
+use crate::step::{
+    Action, OutgoingMember, Restart, RestartReason, Stage, Step, Subject, leader_check,
+};
 
 pub(crate) struct RestartSteps<'a> {
     pub(crate) runtime: &'a dyn Runtime,
@@ -25,15 +27,17 @@ impl RestartSteps<'_> {
         let revert = revert.filter(|lines| !lines.is_empty())?;
         let (target, plan, down) = (runtime.target(), runtime.plan(), runtime.down_hosts());
         // It is serving again if only another instance of its batch has failed.
-        let take_out = drain::drain(target, plan, &[one.member], down).into_iter();
-        let lines = take_out.map(|line| format!("{line} || true")).chain(revert);
+        let drain_lines = drain::drain(target, plan, &[one.member], down).into_iter();
+        let lines = drain_lines
+            .map(|line| format!("{line} || true"))
+            .chain(revert);
         let lines = lines.chain(drain::undrain(target, plan, &[one.member], down));
         Some(
             Step::new(
                 Action::RollBack(Subject::of(one.workload, one.member)),
                 lines.collect(),
             )
-            .allowing(restart_time(one.workload, runtime.timeout())),
+            .with_extra_time(restart_time(one.workload, runtime.timeout())),
         )
     }
 
@@ -57,11 +61,11 @@ impl RestartSteps<'_> {
             let members = members.map(|one| Subject::of(one.workload, one.member));
             let drain = Step::new(Action::Drain(members.collect()), self.drain(&all));
             let times = all.iter().map(|one| restart_time(one.workload, Some(0)));
-            stage.before.push(Stage {
+            stage.shared_setup.push(Stage {
                 undo: vec![self.end_drain(&serving)],
-                ..drain.allowing(times.max().unwrap_or(0)).into_stage()
+                ..drain.with_extra_time(times.max().unwrap_or(0)).into_stage()
             });
-            stage.after.push(Stage {
+            stage.shared_teardown.push(Stage {
                 undo: stage.undo.clone(),
                 ..self.end_drain(&all).into_stage()
             });
@@ -95,10 +99,15 @@ impl RestartSteps<'_> {
     }
 
     /// Everything that happens to the members of one host, with the lines that drain them and those that end that.
-    fn step(&self, unit: &[Restart<'_>], take_out: Vec<String>, put_back: Vec<String>) -> Step {
+    fn step(
+        &self,
+        unit: &[Restart<'_>],
+        drain_lines: Vec<String>,
+        undrain_lines: Vec<String>,
+    ) -> Step {
         let (runtime, first) = (self.runtime, unit[0]);
-        let is_awaited = first.reason != Reason::ExpiredCertificates;
-        let deliver = runtime.deliver(first.host(), first.reason);
+        let is_awaited = first.reason != RestartReason::ExpiredCertificates;
+        let deliver = runtime.deliver_files(first.host(), first.reason);
         let switchovers = Vec::from_iter(unit.iter().filter_map(|one| self.switchover(one)));
         let (restart, mut waits) = (runtime.restart(unit), Vec::new());
         if is_awaited {
@@ -111,20 +120,20 @@ impl RestartSteps<'_> {
         let mut lines = match unit.iter().find(|one| one.is_release()) {
             Some(released) => {
                 let replace = runtime.batch_calls(released, [deliver, restart].concat(), waits);
-                [switchovers, take_out, replace].concat()
+                [switchovers, drain_lines, replace].concat()
             }
-            None => [deliver, switchovers, take_out, restart, waits].concat(),
+            None => [deliver, switchovers, drain_lines, restart, waits].concat(),
         };
         if is_awaited {
             // Peers and clients need a moment to notice that it is back.
             let running = unit.iter().filter(|one| one.is_running);
-            let settles = running.map(|one| one.workload.settles.as_secs()).max();
+            let settles = running.map(|one| one.workload.settle_time.as_secs()).max();
             let settles = settles.filter(|seconds| *seconds > 0);
             lines.extend(settles.map(|seconds| format!("sleep {seconds}")));
             lines.extend(unit.iter().filter_map(|one| self.switch_back(one)));
-            lines.extend(put_back);
+            lines.extend(undrain_lines);
         }
-        let members = unit.iter().map(|one| Outgoing {
+        let members = unit.iter().map(|one| OutgoingMember {
             member: Subject::of(one.workload, one.member),
             is_running: one.is_running,
             switches_over: self.switchover(one).is_some(),
@@ -133,7 +142,7 @@ impl RestartSteps<'_> {
         let times = unit
             .iter()
             .map(|one| restart_time(one.workload, runtime.timeout()));
-        times.fold(Step::new(action, lines), Step::allowing)
+        times.fold(Step::new(action, lines), Step::with_extra_time)
     }
 
     /// The proxy of a store takes the instances that use it out with it, but must not put back one that does not serve.
@@ -180,7 +189,7 @@ pub(crate) fn step_down(
     let (target, plan) = (runtime.target(), runtime.plan());
     let command = target.query_command(plan, member, workload.switchover.as_ref()?)?;
     let leads = leader_check(target, plan, workload, member)?;
-    let line = quoted(&["if_primary", member.name.as_str(), &leads, &command]);
+    let line = shell_line(&["if_primary", member.name.as_str(), &leads, &command]);
     let action = Action::StepDown(Subject::of(workload, member));
     Some(Step::new(action, vec![line]))
 }
@@ -196,7 +205,7 @@ pub(crate) fn stop(runtime: &dyn Runtime, workload: &Workload, member: &Member) 
         lines.push(command(runtime, member, &MemberAction::Pause)?);
     }
     let action = Action::Stop(Subject::of(workload, member));
-    Some(Step::new(action, lines).allowing(restart_time(workload, None)))
+    Some(Step::new(action, lines).with_extra_time(restart_time(workload, None)))
 }
 
 /// The reverse of [`stop`].
@@ -208,7 +217,7 @@ pub(crate) fn start(runtime: &dyn Runtime, workload: &Workload, member: &Member)
         lines.extend(runtime.wait(&[Restart {
             workload,
             member,
-            reason: Reason::Requested,
+            reason: RestartReason::Requested,
             is_running: false,
         }]));
         lines.extend(drain::undrain(target, plan, &[member], down));
@@ -218,7 +227,7 @@ pub(crate) fn start(runtime: &dyn Runtime, workload: &Workload, member: &Member)
         lines.push(command(runtime, member, &MemberAction::Resume)?);
     }
     let action = Action::Start(Subject::of(workload, member));
-    Some(Step::new(action, lines).allowing(restart_time(workload, None)))
+    Some(Step::new(action, lines).with_extra_time(restart_time(workload, None)))
 }
 
 fn command(runtime: &dyn Runtime, member: &Member, act: &MemberAction) -> Option<String> {

@@ -3,11 +3,11 @@
 use lurus_spec::plan::automation::{AutomatedStep, Effect};
 use lurus_spec::plan::{Kind, Member, MemberAction, Plan, Text, Workload};
 use lurus_spec::targets::Access;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 use lurus_spec::targets::k3s::K3s;
 
 use super::runtime;
-use crate::step::{Reason, Restart};
+use crate::step::{Restart, RestartReason};
 use crate::system::target::On;
 
 /// The functions that these lines call.
@@ -18,38 +18,42 @@ pub(crate) type BoundAction<'p> = (&'p Workload, &'p Member, MemberAction);
 
 pub(crate) struct Lines<'a> {
     pub(crate) plan: &'a Plan,
-    pub(crate) on: On,
+    pub(crate) target: On,
 }
 
 impl Lines<'_> {
     pub(crate) fn of(
         &self,
         step: &AutomatedStep,
-        acts: &[BoundAction<'_>],
+        actions: &[BoundAction<'_>],
     ) -> Result<Vec<String>, String> {
-        let runtime = runtime::of(self.on, self.plan);
+        let runtime = runtime::for_target(self.target, self.plan);
         let ready = |one: Restart<'_>| runtime.wait(&[one]).into_iter().map(|line| quietly(&line));
         let mut lines = Vec::new();
         if step.effect != Effect::Check {
-            lines.extend(acts.iter().filter_map(|act| self.remove_leftover(act)));
+            lines.extend(
+                actions
+                    .iter()
+                    .filter_map(|action| self.remove_leftover(action)),
+            );
         }
         let mut starting: Vec<Restart<'_>> = Vec::new();
-        for &(workload, member, ref act) in acts {
-            if matches!(act, MemberAction::Run(_) | MemberAction::Instead(_)) {
+        for &(workload, member, ref action) in actions {
+            if matches!(action, MemberAction::Run(_) | MemberAction::RunOneOff(_)) {
                 lines.extend(starting.drain(..).flat_map(ready));
             }
             starting.retain(|one| one.member != member);
-            if *act == MemberAction::Start && workload.kind == Kind::Service {
+            if *action == MemberAction::Start && workload.kind == Kind::Service {
                 starting.push(Restart {
                     workload,
                     member,
-                    reason: Reason::Requested,
+                    reason: RestartReason::Requested,
                     is_running: false,
                 });
             }
-            let line = self.line(workload, member, act)?;
-            lines.extend(line.map(|line| match &step.until {
-                Some(text) => quietly(&quoted(&[
+            let line = self.line(workload, member, action)?;
+            lines.extend(line.map(|line| match &step.stop_marker {
+                Some(text) => quietly(&shell_line(&[
                     "once",
                     &self.plan.identity().project(),
                     member.host.as_str(),
@@ -58,12 +62,12 @@ impl Lines<'_> {
                     &line,
                 ])),
                 None if step.must_fail => {
-                    quoted(&["must_fail", &step.title, member.name.as_str(), &line])
+                    shell_line(&["must_fail", &step.title, member.name.as_str(), &line])
                 }
-                None if step.effect == Effect::Wait => quoted(&["until_done", &line]),
+                None if step.effect == Effect::Wait => shell_line(&["until_done", &line]),
                 None => line,
             }));
-            if step.effect == Effect::StopClients && *act == MemberAction::Pause {
+            if step.effect == Effect::StopClients && *action == MemberAction::Pause {
                 lines.push(quietly(&self.stop_running_task(workload, member)));
             }
         }
@@ -78,15 +82,15 @@ impl Lines<'_> {
         &self,
         workload: &Workload,
         member: &Member,
-        act: &MemberAction,
+        action: &MemberAction,
     ) -> Result<Option<String>, String> {
-        let (plan, target) = (self.plan, self.on.target());
-        let command = |act: &MemberAction| target.command(plan, member, act);
+        let (plan, target) = (self.plan, self.target.target());
+        let command = |action: &MemberAction| target.command(plan, member, action);
         let needed = |line: Option<String>| {
             line.map(Some)
                 .ok_or_else(|| format!("{} cannot run this step in {}", target.name(), member.name))
         };
-        match act {
+        match action {
             MemberAction::Run(args) => needed(target.access(
                 plan,
                 member,
@@ -95,37 +99,37 @@ impl Lines<'_> {
                     terminal: false,
                 },
             )),
-            MemberAction::Instead(_) | MemberAction::OnHost(_) => needed(command(act)),
+            MemberAction::RunOneOff(_) | MemberAction::OnHost(_) => needed(command(action)),
             // The runbook's command applies all manifests, which would start what the procedure has stopped.
-            MemberAction::Repeat
-                if self.on == On::K3s && matches!(workload.kind, Kind::Task { .. }) =>
+            MemberAction::Rerun
+                if self.target == On::K3s && matches!(workload.kind, Kind::Task { .. }) =>
             {
                 Ok(Some(quietly(&K3s::rerun(plan, workload))))
             }
-            MemberAction::Repeat => needed(command(act).map(|line| {
+            MemberAction::Rerun => needed(command(action).map(|line| {
                 // systemd says only that it has failed.
-                let log = command(&MemberAction::Logs).filter(|_| self.on == On::Hosts);
+                let log = command(&MemberAction::Logs).filter(|_| self.target == On::Hosts);
                 let log = log.map(|log| format!("{log} | last_run"));
-                quoted(&["quietly", &line, &log.unwrap_or_default()])
+                shell_line(&["quietly", &line, &log.unwrap_or_default()])
             })),
             // Resuming a timer that runs would fail.
             MemberAction::Resume => Ok(command(&MemberAction::Pause)
-                .zip(command(act))
+                .zip(command(action))
                 .map(|(pause, resume)| quietly(&format!("{pause}\n{resume}")))),
             MemberAction::Stop
             | MemberAction::Start
             | MemberAction::Restart
             | MemberAction::Pause
-            | MemberAction::Erase
-            | MemberAction::Forget => Ok(command(act).map(|line| quietly(&line))),
-            MemberAction::Logs | MemberAction::LastRun => Ok(command(act)),
-            MemberAction::GiveUp | MemberAction::Visit(_) => needed(None),
+            | MemberAction::EraseVolumes
+            | MemberAction::ClearElectionState => Ok(command(action).map(|line| quietly(&line))),
+            MemberAction::Logs | MemberAction::LastRun => Ok(command(action)),
+            MemberAction::AbandonRuns | MemberAction::PortForward(_) => needed(None),
         }
     }
 
     /// The host whose Docker runs a member, which is empty for this machine.
     fn docker_host<'m>(&self, member: &'m Member) -> Option<&'m str> {
-        match self.on {
+        match self.target {
             On::Hosts => Some(member.host.as_str()),
             On::Local => Some(""),
             On::K3s => None,
@@ -136,17 +140,17 @@ impl Lines<'_> {
     fn stop_running_task(&self, workload: &Workload, member: &Member) -> String {
         let container = format!("{}-{}", self.plan.identity().project(), member.name);
         match self.docker_host(member) {
-            Some(host) => quoted(&["end_run", host, &container]),
-            None => K3s::end_runs(self.plan, workload),
+            Some(host) => shell_line(&["end_run", host, &container]),
+            None => K3s::end_runs_command(self.plan, workload),
         }
     }
 
     /// Removes the container of an interrupted `instead`, which may still write to the same data. Kubernetes attaches to it again.
-    fn remove_leftover(&self, (_, member, act): &BoundAction<'_>) -> Option<String> {
+    fn remove_leftover(&self, (_, member, action): &BoundAction<'_>) -> Option<String> {
         let host = self.docker_host(member)?;
         let project = self.plan.identity().project();
-        matches!(act, MemberAction::Instead(_)).then(|| {
-            quietly(&quoted(&[
+        matches!(action, MemberAction::RunOneOff(_)).then(|| {
+            quietly(&shell_line(&[
                 "end_one_off",
                 host,
                 &project,
@@ -157,7 +161,7 @@ impl Lines<'_> {
 }
 
 fn quietly(line: &str) -> String {
-    quoted(&["quietly", line])
+    shell_line(&["quietly", line])
 }
 
 pub(crate) fn literal(args: &[String]) -> Vec<Text> {

@@ -17,7 +17,7 @@ pub(crate) fn ensure_buildx() -> Result<(), Failure> {
 
 /// `written` with the digest that its tag has now at `source`, which is the same image or its name at a mirror. For an image with
 /// several platforms it is the digest of their index. The error is the registry's reason.
-pub(crate) fn pinned(written: &Image, source: &Image) -> Result<Image, String> {
+pub(crate) fn pin_digest(written: &Image, source: &Image) -> Result<Image, String> {
     let tag = source.without_digest().to_string();
     let format = "--format={{json .Manifest}}";
     let answer = query(&["buildx", "imagetools", "inspect", format, &tag]);

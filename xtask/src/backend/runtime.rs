@@ -12,11 +12,11 @@ use std::collections::BTreeMap;
 use lurus_spec::plan::{Plan, Workload};
 use lurus_spec::targets::Target;
 
-pub(crate) use self::docker::{ANY, set_up, wait_ready, wait_serving, watch_uptime};
+pub(crate) use self::docker::{ANY_READY_KIND, set_up, wait_ready, wait_serving, watch_uptime};
 pub(crate) use self::hosts::HostsRuntime;
 pub(crate) use self::k3s::K3sRuntime;
 pub(crate) use self::local::LocalRuntime;
-use crate::step::{Reason, Restart};
+use crate::step::{Restart, RestartReason};
 use crate::system::target::On;
 
 /// How many seconds an instance may take to pass its readiness check, unless the operator says otherwise.
@@ -34,7 +34,7 @@ pub(crate) fn restart_time(workload: &Workload, timeout: Option<u64>) -> u64 {
     let times = [
         drain,
         workload.stop.grace.as_secs(),
-        workload.settles.as_secs(),
+        workload.settle_time.as_secs(),
     ];
     times
         .into_iter()
@@ -51,7 +51,7 @@ pub(crate) trait Runtime: Sync {
     fn target(&self) -> &'static dyn Target;
 
     /// The lines that give a host the files that its members read when they restart for this reason.
-    fn deliver(&self, host: &str, reason: Reason) -> Vec<String>;
+    fn deliver_files(&self, host: &str, reason: RestartReason) -> Vec<String>;
 
     /// The lines that restart members of one host.
     fn restart(&self, members: &[Restart<'_>]) -> Vec<String>;
@@ -120,15 +120,15 @@ pub(crate) struct MemberState {
 }
 
 /// The runtime of a target, for commands that run in the root of the repository.
-pub(crate) fn of(on: On, plan: &Plan) -> Box<dyn Runtime + '_> {
-    without(on, plan, &[])
+pub(crate) fn for_target(on: On, plan: &Plan) -> Box<dyn Runtime + '_> {
+    without_hosts(on, plan, &[])
 }
 
 /// The same, while these hosts are down.
-pub(crate) fn without<'p>(on: On, plan: &'p Plan, down: &[String]) -> Box<dyn Runtime + 'p> {
+pub(crate) fn without_hosts<'p>(on: On, plan: &'p Plan, down: &[String]) -> Box<dyn Runtime + 'p> {
     match on {
         On::Local => Box::new(LocalRuntime::new(plan)),
-        On::Hosts => Box::new(HostsRuntime::new(plan, None).without(down)),
+        On::Hosts => Box::new(HostsRuntime::new(plan, None).without_hosts(down)),
         On::K3s => Box::new(K3sRuntime::new(plan)),
     }
 }
@@ -141,18 +141,18 @@ pub(crate) fn with_unready<'p>(
     unready: Unready,
 ) -> Box<dyn Runtime + 'p> {
     if on != On::Hosts {
-        return without(on, plan, down);
+        return without_hosts(on, plan, down);
     }
-    let mut runtime = HostsRuntime::new(plan, None).without(down);
+    let mut runtime = HostsRuntime::new(plan, None).without_hosts(down);
     runtime.unready = unready;
     Box::new(runtime)
 }
 
 /// How many seconds each new instance without a check has to run.
-pub(crate) const UPTIME: u64 = 5;
+pub(crate) const MIN_UPTIME: u64 = 5;
 
 /// How many seconds the first of them has to run, while the others still have the former version.
-pub(crate) const FIRST_UPTIME: u64 = 20;
+pub(crate) const FIRST_MIN_UPTIME: u64 = 20;
 
 /// Whether only a crash can show that its members are broken.
 pub(crate) fn is_unchecked(workload: &Workload) -> bool {

@@ -4,7 +4,7 @@
 
 use lurus_spec::plan::{Content, Handshake, Kind, Member, Plan};
 use lurus_spec::targets::CertificateHolder;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 use lurus_spec::targets::k3s::K3s;
 
 use crate::system::target::On;
@@ -19,7 +19,7 @@ pub(crate) fn lines(
     holder: &CertificateHolder<'_>,
     member: &Member,
 ) -> Vec<String> {
-    let serves = holder.tls.serves.as_ref();
+    let serves = holder.tls.server_certificate.as_ref();
     let Some(serves) = serves.filter(|_| holder.workload.kind == Kind::Service) else {
         return Vec::new();
     };
@@ -43,12 +43,15 @@ pub(crate) fn lines(
         };
         let from = match on {
             On::Local => format!("from_bridge {}", container(plan, member)),
-            On::Hosts => quoted(&[
+            On::Hosts => shell_line(&[
                 "from_host",
                 member.host.as_str(),
                 &member.address.to_string(),
             ]),
-            On::K3s => quoted(&["from_forward", &K3s::forward(plan, holder.workload, member)]),
+            On::K3s => shell_line(&[
+                "from_forward",
+                &K3s::port_forward_command(plan, holder.workload, member),
+            ]),
         };
         let what = [
             "serves_certificate",
@@ -58,7 +61,7 @@ pub(crate) fn lines(
             &port,
             kind,
         ];
-        Some(format!("{} {from}", quoted(&what)))
+        Some(format!("{} {from}", shell_line(&what)))
     });
     lines.collect()
 }
@@ -71,7 +74,7 @@ pub(crate) fn local_address(plan: &Plan, member: &Member) -> String {
 /// The names that Compose gives to a member's container and to its network.
 fn container(plan: &Plan, member: &Member) -> String {
     let project = plan.identity().project();
-    quoted(&[
+    shell_line(&[
         &format!("{project}-{}-1", member.name),
         &format!("{project}_{}", member.network),
     ])

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use camino::Utf8Path;
 use lurus_spec::plan::Plan;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 use crate::backend::advice::Advisor;
 use crate::system::remote;
@@ -65,7 +65,7 @@ impl<'a> Shell<'a> {
     }
 
     /// The same in another folder.
-    pub(crate) fn at<'f>(&self, folder: &'f Utf8Path) -> Shell<'f> {
+    pub(crate) fn in_folder<'f>(&self, folder: &'f Utf8Path) -> Shell<'f> {
         Shell {
             folder,
             prelude: self.prelude.clone(),
@@ -74,9 +74,9 @@ impl<'a> Shell<'a> {
     }
 
     /// What a line prints, or why it failed. It has to end soon.
-    pub(crate) fn ask(&self, line: &str) -> Result<String, String> {
-        let folder = quoted(&["cd", self.folder.as_str()]);
+    pub(crate) fn query(&self, line: &str) -> Result<String, String> {
+        let folder = shell_line(&["cd", self.folder.as_str()]);
         let line = format!("{}{folder}\n{line}", self.prelude);
-        remote::ask(&line)
+        remote::run_query(&line)
     }
 }

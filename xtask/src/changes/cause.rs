@@ -33,7 +33,7 @@ pub(super) fn components(compiled: &Compiled) -> Components<'_> {
 }
 
 /// The components that own the changed parts of a file; empty if it does not belong to specific components.
-pub(super) fn owners(
+pub(super) fn owning_components(
     components: &Components<'_>,
     diff: &FileDiff,
     before: &ProjectFiles,
@@ -54,7 +54,7 @@ pub(super) fn owners(
 
 /// The changed files of a cluster that `changes` do not explain: all if there are none, those that are known to be `edited` by
 /// hand, and the files of members on hosts that have nothing to do with a changed component.
-pub(super) fn unexplained(
+pub(super) fn unexplained_files(
     compiled: &Compiled,
     changes: &[Change],
     diffs: &[&FileDiff],
@@ -111,7 +111,7 @@ fn image_users<'p>(plan: &'p Plan, image: &str) -> impl Iterator<Item = String> 
     plan.workloads
         .iter()
         .filter(move |workload| {
-            let mut bases = workload.build.iter().flat_map(Build::bases);
+            let mut bases = workload.build.iter().flat_map(Build::base_images);
             Some(&workload.image) == image || bases.any(|base| Some(&base) == image)
         })
         .map(|workload| workload.component.to_string())
@@ -119,7 +119,7 @@ fn image_users<'p>(plan: &'p Plan, image: &str) -> impl Iterator<Item = String> 
 
 /// The components that connect to one of these, or to which one of these connects.
 fn connected_components(plan: &Plan, components: &BTreeSet<String>) -> BTreeSet<String> {
-    let of_group = |group: &Name| Some(plan.declared.get(group)?.component.as_str());
+    let of_group = |group: &Name| Some(plan.declared_groups.get(group)?.component.as_str());
     let flows = plan.flows.iter();
     let ends = flows.filter_map(|flow| Some((of_group(&flow.from)?, of_group(&flow.to)?)));
     ends.flat_map(|(from, to)| [(from, to), (to, from)])

@@ -17,16 +17,16 @@ use lurus_spec::Compiled;
 use lurus_spec::file_tree::{FileTree, TreePath};
 use lurus_spec::report::Diagnostic;
 use lurus_spec::settings::{Record, Subject};
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 pub(crate) use self::consent::Consents;
 use self::files::Effects;
-pub(crate) use self::files::of_step;
-pub(crate) use self::setting::{is_danger, of_image, of_settings};
+pub(crate) use self::files::step_danger;
+pub(crate) use self::setting::{image_dangers, is_danger, setting_dangers};
 pub(crate) use self::term::{DangerKey, Edit};
 pub(crate) use self::undeployed::{is_undeployed, remove_outdated_marks};
 use super::renamed::Renamed;
-use super::resized::earlier;
+use super::resized::previous_settings;
 use super::{Compose, compose_files, relocated};
 use crate::repo::description::Description;
 use crate::repo::sync::{Comparison, FileDiff};
@@ -126,7 +126,7 @@ pub(crate) struct ClusterDangers {
     /// As in [`Danger::cluster`].
     pub(crate) cluster: String,
     /// The folder of its consents.
-    pub(crate) known_as: String,
+    pub(crate) deployed_name: String,
     pub(crate) dangers: Vec<Danger>,
     pub(crate) causes: Vec<Edit>,
     /// What the operator has to know about members that move.
@@ -142,7 +142,7 @@ pub(crate) fn dangers(
     renamed: &[Renamed],
     consents: &Consents,
 ) -> Vec<Danger> {
-    let found = endangered(description, tree, comparison, renamed);
+    let found = dangers_by_cluster(description, tree, comparison, renamed);
     with_consents(description, found, consents)
 }
 
@@ -156,10 +156,10 @@ pub(super) fn with_consents(
         if consents.was_undeployed(&compiled_cluster.cluster) {
             continue;
         }
-        let record = described(description, &compiled_cluster.cluster)
+        let record = find_compiled(description, &compiled_cluster.cluster)
             .map_or(&none, |compiled_cluster| &compiled_cluster.record);
         consents.apply(
-            &compiled_cluster.known_as,
+            &compiled_cluster.deployed_name,
             record,
             &mut compiled_cluster.dangers,
         );
@@ -169,25 +169,25 @@ pub(super) fn with_consents(
 }
 
 /// The dangers by cluster, regardless of consents.
-pub(crate) fn endangered(
+pub(crate) fn dangers_by_cluster(
     description: &Description,
     tree: &FileTree,
     comparison: &Comparison,
     renamed: &[Renamed],
 ) -> Vec<ClusterDangers> {
     let compose = compose_files(description, tree, comparison);
-    endangered_in(description, comparison, renamed, &compose, &BTreeSet::new())
+    dangers_by_cluster_in(description, comparison, renamed, &compose, &BTreeSet::new())
 }
 
 /// The same for a caller that has read the compose files, and has found no dangerous step in the clusters `cleared`.
-pub(super) fn endangered_in(
+pub(super) fn dangers_by_cluster_in(
     description: &Description,
     comparison: &Comparison,
     renamed: &[Renamed],
     compose: &BTreeMap<TreePath, Compose>,
     cleared: &BTreeSet<&str>,
 ) -> Vec<ClusterDangers> {
-    let earlier = earlier(description, comparison);
+    let earlier = previous_settings(description, comparison);
     let mut by_cluster: BTreeMap<&str, Vec<&FileDiff>> = BTreeMap::new();
     for diff in &comparison.diffs {
         let cluster = diff.path.as_str().split('/').next().unwrap_or_default();
@@ -195,14 +195,14 @@ pub(super) fn endangered_in(
     }
     by_cluster.retain(|cluster, _| comparison.had_files(cluster));
     let all = by_cluster.into_iter().filter_map(|(cluster, diffs)| {
-        let compiled = described(description, cluster);
+        let compiled = find_compiled(description, cluster);
         let found = match cleared.contains(cluster) {
             true => Effects::default(),
             false => Effects::of(compiled, compose, &diffs, &earlier),
         };
         let has_data = !found.steps.is_empty();
         let Some(compiled) = compiled else {
-            let finding = finding::removed(cluster, &found);
+            let finding = finding::removed_cluster_finding(cluster, &found);
             return has_data
                 .then(|| ClusterDangers::abandoned(cluster, "is no longer described", finding));
         };
@@ -210,7 +210,11 @@ pub(super) fn endangered_in(
             .iter()
             .find(|renaming| renaming.to == cluster && !renaming.keeps_name)
         {
-            let finding = finding::started_empty(renamed, &found, description.named.get(cluster));
+            let finding = finding::empty_start_finding(
+                renamed,
+                &found,
+                description.all_clusters.get(cluster),
+            );
             let how = format!("is now called {cluster}");
             return has_data.then(|| ClusterDangers::abandoned(&renamed.from, &how, finding));
         }
@@ -223,7 +227,7 @@ pub(super) fn endangered_in(
     all.collect()
 }
 
-fn described<'d>(description: &'d Description, cluster: &str) -> Option<&'d Compiled> {
+fn find_compiled<'d>(description: &'d Description, cluster: &str) -> Option<&'d Compiled> {
     let mut all = description.compiled.iter();
     all.find(|compiled| compiled.name.as_str() == cluster)
 }
@@ -232,9 +236,9 @@ impl ClusterDangers {
     fn of(compiled: &Compiled, before: Option<&Record>, found: &Effects) -> Option<Self> {
         let changes = before.map(|before| before.changes(&compiled.record));
         let changes = changes.unwrap_or_default();
-        let mut dangers = of_settings(compiled, &changes);
+        let mut dangers = setting_dangers(compiled, &changes);
         let steps = found.steps.iter();
-        dangers.extend(steps.map(|(place, step)| of_step(compiled, place, step)));
+        dangers.extend(steps.map(|(place, step)| step_danger(compiled, place, step)));
         if dangers.is_empty() {
             return None;
         }
@@ -257,14 +261,15 @@ impl ClusterDangers {
             .iter()
             .any(|danger| danger.kind == Kind::Data)
             .then(|| {
-                let finding = finding::endangered(cluster, found, &causes, &dangers);
+                let finding = finding::endangered_data_finding(cluster, found, &causes, &dangers);
                 cautions.iter().cloned().fold(finding, Diagnostic::note)
             });
         let defaults = defaults.iter().filter(|change| is_danger(change));
-        let of_defaults = defaults.filter_map(|change| finding::changed_default(cluster, change));
+        let of_defaults =
+            defaults.filter_map(|change| finding::changed_default_finding(cluster, change));
         Some(Self {
             cluster: compiled.name.to_string(),
-            known_as: compiled.known_as().to_owned(),
+            deployed_name: compiled.deployed_name().to_owned(),
             dangers,
             causes: edits.map(Edit::of).collect(),
             findings: of_data.into_iter().chain(of_defaults).collect(),
@@ -284,7 +289,7 @@ impl ClusterDangers {
         };
         Self {
             cluster: cluster.to_owned(),
-            known_as: cluster.to_owned(),
+            deployed_name: cluster.to_owned(),
             dangers: vec![danger],
             causes: Vec::new(),
             cautions: BTreeSet::new(),
@@ -294,16 +299,16 @@ impl ClusterDangers {
 }
 
 /// The command that allows changes that endanger the data of these clusters, and of no others.
-pub(crate) fn allow<'n>(clusters: impl IntoIterator<Item = &'n str>) -> String {
+pub(crate) fn allow_command<'n>(clusters: impl IntoIterator<Item = &'n str>) -> String {
     let clusters: Vec<&str> = clusters.into_iter().collect();
     format!("cargo xtask gen --allow-danger={}", clusters.join(","))
 }
 
 /// The command that allows dangers of one cluster whose files `gen` has written already.
 pub(crate) fn allow_generated_command(dangers: &[&Danger]) -> String {
-    let mut command = allow(dangers.first().map(|danger| danger.cluster.as_str()));
+    let mut command = allow_command(dangers.first().map(|danger| danger.cluster.as_str()));
     for term in BTreeSet::from_iter(dangers.iter().flat_map(|danger| &danger.terms)) {
-        command += &format!(" --change {}", quoted(&[&term.to_string()]));
+        command += &format!(" --change {}", shell_line(&[&term.to_string()]));
     }
     command
 }

@@ -18,13 +18,13 @@ use self::hunk::Hunk;
 use self::recipient::Recipient;
 use self::source::sources;
 use super::Report;
-use super::effect::ranges;
-use super::excerpt::{abridged, visible};
+use super::effect::join_ranges;
+use super::excerpt::{abridge_pair, escape_control_chars};
 use crate::repo::description::Description;
 use crate::repo::sync::Comparison;
 
 /// How many similar hunks a hunk is compared with. The limit keeps the time linear in the number of hosts.
-const CANDIDATES: usize = 64;
+const MAX_CANDIDATES: usize = 64;
 
 /// Changed lines of a file, and all who get exactly these.
 #[derive(Debug, Serialize)]
@@ -61,7 +61,7 @@ pub(crate) fn edits(
 ) -> Vec<Edit> {
     let clusters = description.compiled.iter();
     let all = clusters.flat_map(|compiled| sources(compiled, comparison, report));
-    merged(&all.collect::<Vec<_>>())
+    merge_edits(&all.collect::<Vec<_>>())
 }
 
 /// A hunk, and the indices of the sources that have it.
@@ -71,7 +71,7 @@ struct SharedHunk<'s> {
     varies: bool,
 }
 
-fn shared<'s>(sources: &'s [Source<'_>]) -> Vec<SharedHunk<'s>> {
+fn shared_hunks<'s>(sources: &'s [Source<'_>]) -> Vec<SharedHunk<'s>> {
     let mut all: Vec<SharedHunk<'s>> = Vec::new();
     let mut identical = HashMap::new();
     let mut similar: HashMap<_, Vec<usize>> = HashMap::new();
@@ -80,7 +80,7 @@ fn shared<'s>(sources: &'s [Source<'_>]) -> Vec<SharedHunk<'s>> {
         for hunk in &source.hunks {
             let similar = similar.entry((file, hunk.shape())).or_default();
             let same: Option<&usize> = identical.get(&(file, hunk));
-            let candidates = same.into_iter().chain(similar.iter().take(CANDIDATES));
+            let candidates = same.into_iter().chain(similar.iter().take(MAX_CANDIDATES));
             let found = candidates.copied().find(|at| {
                 let known = &all[*at];
                 let first = &sources[known.sources[0]].recipient;
@@ -118,9 +118,9 @@ fn is_same(
         })
 }
 
-fn merged(sources: &[Source<'_>]) -> Vec<Edit> {
+fn merge_edits(sources: &[Source<'_>]) -> Vec<Edit> {
     let mut by_sources: BTreeMap<Vec<usize>, Edit> = BTreeMap::new();
-    for one in shared(sources) {
+    for one in shared_hunks(sources) {
         let edit = by_sources.entry(one.sources).or_insert_with_key(|indices| {
             let mut members: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
             for index in indices {
@@ -156,10 +156,9 @@ fn merged(sources: &[Source<'_>]) -> Vec<Edit> {
 impl Edit {
     /// A heading that begins with `#`, and the lines in the style of a unified diff.
     pub(super) fn lines(&self) -> Vec<String> {
-        let members = self
-            .members
-            .iter()
-            .map(|(cluster, names)| format!("{} of {cluster}", ranges(&Vec::from_iter(names))));
+        let members = self.members.iter().map(|(cluster, names)| {
+            format!("{} of {cluster}", join_ranges(&Vec::from_iter(names)))
+        });
         let members = Vec::from_iter(members).join("; ");
         let mut heading = format!("# {}, {} for {members}", self.file, self.action);
         if self.varies {
@@ -170,21 +169,24 @@ impl Edit {
             if number > 0 || !hunk.within.is_empty() {
                 lines.push(format!("@@ {}", hunk.within).trim_end().to_owned());
             }
-            lines.extend(shortened(&hunk.lines));
+            lines.extend(trim_common_text(&hunk.lines));
         }
-        lines.iter().map(|line| visible(line)).collect()
+        lines
+            .iter()
+            .map(|line| escape_control_chars(line))
+            .collect()
     }
 }
 
 /// Cuts what a long line has in common with the line that replaces it.
-fn shortened(lines: &[String]) -> Vec<String> {
+fn trim_common_text(lines: &[String]) -> Vec<String> {
     let (old, new) = lines.split_at(lines.len() / 2);
     let all_begin = |lines: &[String], sign: char| lines.iter().all(|line| line.starts_with(sign));
     if old.len() != new.len() || !all_begin(old, '-') || !all_begin(new, '+') {
         return lines.to_vec();
     }
     let pairs = old.iter().zip(new).map(|(old, new)| {
-        let [old, new] = abridged(&old[1..], &new[1..]);
+        let [old, new] = abridge_pair(&old[1..], &new[1..]);
         (format!("-{old}"), format!("+{new}"))
     });
     let (old, new): (Vec<String>, Vec<String>) = pairs.unzip();
@@ -192,7 +194,7 @@ fn shortened(lines: &[String]) -> Vec<String> {
 }
 
 /// The names of the changed programs, as a line.
-pub(super) fn programs(edits: &[Edit]) -> Option<String> {
+pub(super) fn programs_line(edits: &[Edit]) -> Option<String> {
     let programs = edits.iter().filter(|edit| edit.class == Class::Program);
     let names = BTreeSet::from_iter(programs.map(|edit| edit.file.as_str()));
     let names = Vec::from_iter(names).join(", ");
@@ -206,7 +208,7 @@ mod tests {
     use super::*;
 
     /// The edits if the file of the n-th member changes from `before` to the n-th text.
-    fn shown(before: &str, after: &[&str]) -> Vec<String> {
+    fn render_edits(before: &str, after: &[&str]) -> Vec<String> {
         let sources = after.iter().zip(["pg-1", "pg-2", "pg-3"]).zip(1..);
         let sources = sources.map(|((after, member), number): (_, u8)| Source {
             class: Class::Configuration,
@@ -219,9 +221,9 @@ mod tests {
                 member: Some(member),
                 addresses: vec![format!("10.0.0.{number}")],
             },
-            hunks: hunk::between(before, after),
+            hunks: hunk::hunks_between(before, after),
         });
-        merged(&Vec::from_iter(sources))
+        merge_edits(&Vec::from_iter(sources))
             .iter()
             .flat_map(Edit::lines)
             .collect()
@@ -240,7 +242,7 @@ mod tests {
             "# a.yml, changed for pg-3 of shop",
             "+pg-3-data at 10.0.0.33:80 of 10.0.0.1,10.0.0.2",
         ];
-        assert_eq!(shown("", &after), expected);
+        assert_eq!(render_edits("", &after), expected);
     }
 
     #[test]
@@ -257,7 +259,7 @@ mod tests {
 -  x: 1
 +  x: 2";
         assert_eq!(
-            shown("a:\n  x: 1\nb:\n  x: 1\n", &after).join("\n"),
+            render_edits("a:\n  x: 1\nb:\n  x: 1\n", &after).join("\n"),
             expected
         );
     }

@@ -21,7 +21,7 @@ pub(crate) struct ProjectFiles {
     services: BTreeMap<String, ComposeService>,
     networks: BTreeMap<String, Value>,
     /// The cost of giving services other addresses.
-    pub(super) moved: BTreeMap<String, Cost>,
+    pub(super) address_costs: BTreeMap<String, Cost>,
     /// The cost of changing single keys, if it is more than a new container.
     costs: BTreeMap<String, Cost>,
 }
@@ -82,12 +82,13 @@ impl fmt::Display for Severity {
 }
 
 /// The end of the name of the label that holds the digest of a compose service's files.
-pub(super) const DIGEST: &str = ".config";
+pub(super) const DIGEST_LABEL_SUFFIX: &str = ".config";
 
 impl ProjectFiles {
     /// Reads a compose file. The error is the message of the parser.
     pub(crate) fn read(text: &str) -> Result<Self, String> {
-        let mut file = ComposeFile::read(&without_hints(&crate::system::ports::unmoved(text)))?;
+        let mut file =
+            ComposeFile::parse(&without_hints(&crate::system::ports::without_offset(text)))?;
         // Compose keeps a container whose pull policy changes.
         for service in file.services.values_mut() {
             if let Some(keys) = service.0.as_object_mut() {
@@ -102,12 +103,12 @@ impl ProjectFiles {
     }
 
     /// Combines compose files that are started together.
-    pub(super) fn of<'a>(files: impl IntoIterator<Item = &'a Self>) -> Self {
+    pub(super) fn combine<'a>(files: impl IntoIterator<Item = &'a Self>) -> Self {
         let mut whole = Self::default();
         for file in files.into_iter().cloned() {
             whole.services.extend(file.services);
             whole.networks.extend(file.networks);
-            whole.moved.extend(file.moved);
+            whole.address_costs.extend(file.address_costs);
             whole.costs.extend(file.costs);
         }
         whole
@@ -151,15 +152,15 @@ impl ProjectFiles {
         let volumes = |files: &Self, name: &str| -> BTreeSet<String> {
             let mounts = files.services.get(name).into_iter();
             let mounts = mounts.flat_map(ComposeService::mounts);
-            mounts.map(|mount| mount.from.to_owned()).collect()
+            mounts.map(|mount| mount.source.to_owned()).collect()
         };
         self.components(after, |name| volumes(self, name) != volumes(after, name))
     }
 
-    fn components(&self, after: &Self, is_meant: impl Fn(&str) -> bool) -> BTreeSet<String> {
+    fn components(&self, after: &Self, is_selected: impl Fn(&str) -> bool) -> BTreeSet<String> {
         let services = self.services.iter().chain(&after.services);
-        let meant = services.filter(|(name, _)| is_meant(name));
-        let components = meant.filter_map(|(_, service)| service.component());
+        let selected = services.filter(|(name, _)| is_selected(name));
+        let components = selected.filter_map(|(_, service)| service.component());
         components.map(str::to_owned).collect()
     }
 
@@ -212,7 +213,7 @@ pub(super) fn effects(
     new: &ProjectFiles,
     files: &[(&str, &FileDiff)],
 ) -> Vec<Line> {
-    let mut lines = networks(old, new);
+    let mut lines = network_changes(old, new);
     let mut by_service: BTreeMap<&str, BTreeMap<Cost, BTreeSet<String>>> = BTreeMap::new();
     let mut steps: BTreeMap<(&str, Cost), BTreeSet<String>> = BTreeMap::new();
     let mut told: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
@@ -275,7 +276,7 @@ pub(super) fn effects(
                         }
                     }
                     if impact.workloads.is_empty() && cost != Cost::Nothing {
-                        lines.push(line(&cost, path, ""));
+                        lines.push(cost_line(&cost, path, ""));
                     }
                 }
             }
@@ -308,7 +309,7 @@ pub(super) fn effects(
                 // Only the digest of its files changed, and the steps for these files are listed separately.
                 causes = told.remove(service.as_str()).unwrap_or_default();
             }
-            let moved = new.moved.get(service).cloned();
+            let moved = new.address_costs.get(service).cloned();
             let whole = moved.unwrap_or(Cost::Recreate);
             costs.entry(whole.clone()).or_default();
             for cause in causes {
@@ -321,7 +322,7 @@ pub(super) fn effects(
     let (added, removed) = (new.without(old), old.without(new));
     for (severity, services) in [(Severity::New, &added), (Severity::Removed, &removed)] {
         if !services.is_empty() {
-            lines.push(Line::new(severity, ranges(services)));
+            lines.push(Line::new(severity, join_ranges(services)));
         }
     }
     // A new container reads its files anyway.
@@ -341,10 +342,10 @@ pub(super) fn effects(
     for ((cost, causes), services) in groups {
         let causes: Vec<String> = causes.into_iter().collect();
         let because = format!(" ({})", causes.join(", "));
-        lines.push(line(&cost, &ranges(&services), &because));
+        lines.push(cost_line(&cost, &join_ranges(&services), &because));
     }
     applied.retain(|service, _| !new.recreates(old, service));
-    lines.extend(without_restart(applied));
+    lines.extend(no_restart_lines(applied));
     if !unread.is_empty() {
         let paths: Vec<String> = unread.into_iter().collect();
         lines.push(Line::new(Severity::Nothing, paths.join(", ")));
@@ -354,7 +355,7 @@ pub(super) fn effects(
 }
 
 /// The lines for files that take effect as soon as they are delivered. `applied` has their names by reader.
-fn without_restart(applied: BTreeMap<&str, BTreeSet<String>>) -> Vec<Line> {
+fn no_restart_lines(applied: BTreeMap<&str, BTreeSet<String>>) -> Vec<Line> {
     let mut readers: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for (reader, names) in applied {
         readers
@@ -365,7 +366,7 @@ fn without_restart(applied: BTreeMap<&str, BTreeSet<String>>) -> Vec<Line> {
     let lines = readers.into_iter().map(|(names, readers)| {
         let text = format!(
             "{} ({names}): takes effect without a restart",
-            ranges(&readers)
+            join_ranges(&readers)
         );
         Line::new(Severity::Apply, text)
     });
@@ -384,13 +385,13 @@ fn merge_costs(mut costs: BTreeMap<Cost, BTreeSet<String>>) -> Vec<(Cost, BTreeS
             | Cost::Procedure(_)
             | Cost::DataDanger(_),
         ) => {
-            let Some((dearest, mut causes)) = costs.pop_last() else {
+            let Some((highest_cost, mut causes)) = costs.pop_last() else {
                 return Vec::new();
             };
             let (own, covered): (Vec<_>, Vec<_>) =
                 costs.into_iter().partition(|(cost, _)| has_steps(cost));
             causes.extend(covered.into_iter().flat_map(|(_, causes)| causes));
-            own.into_iter().chain([(dearest, causes)]).collect()
+            own.into_iter().chain([(highest_cost, causes)]).collect()
         }
     }
 }
@@ -404,13 +405,13 @@ fn has_steps(cost: &Cost) -> bool {
 }
 
 /// The line for a cost, with the affected services and the cause.
-pub(super) fn line(cost: &Cost, what: &str, because: &str) -> Line {
+pub(super) fn cost_line(cost: &Cost, what: &str, because: &str) -> Line {
     let (severity, how) = match cost {
         Cost::Nothing => (Severity::Nothing, None),
         Cost::Reload(how) => (Severity::Reload, Some(how.clone())),
         Cost::Restart => (Severity::Restart, None),
         Cost::Recreate => (Severity::Recreate, None),
-        Cost::Steps(steps) => (Severity::Procedure, Some(steps.says.to_string())),
+        Cost::Steps(steps) => (Severity::Procedure, Some(steps.description.to_string())),
         Cost::Procedure(how) => (Severity::Procedure, Some(how.to_string())),
         Cost::DataDanger(how) => (Severity::Danger, Some(how.to_string())),
     };
@@ -423,7 +424,7 @@ pub(super) fn line(cost: &Cost, what: &str, because: &str) -> Line {
 }
 
 /// Networks that change. An engine cannot change a network while containers are connected to it.
-fn networks(old: &ProjectFiles, new: &ProjectFiles) -> Vec<Line> {
+fn network_changes(old: &ProjectFiles, new: &ProjectFiles) -> Vec<Line> {
     let all = new.networks.iter();
     let changed = all.filter(|(name, now)| old.networks.get(*name).is_some_and(|old| old != *now));
     let lines = changed.map(|(network, _)| {
@@ -449,7 +450,9 @@ fn changed_keys(before: &Value, after: &Value) -> BTreeSet<String> {
             "environment" | "labels" => keys.extend(
                 keys_of(before)
                     .chain(keys_of(after))
-                    .filter(|name| before[*name] != after[*name] && !name.ends_with(DIGEST))
+                    .filter(|name| {
+                        before[*name] != after[*name] && !name.ends_with(DIGEST_LABEL_SUFFIX)
+                    })
                     .map(str::to_owned),
             ),
             key => drop(keys.insert(key.to_owned())),
@@ -467,7 +470,7 @@ fn keys_of(value: &Value) -> impl Iterator<Item = &str> {
 }
 
 /// Joins names with consecutive numbers: `redis-1..redis-6, redis-form`.
-pub(super) fn ranges(names: &[impl AsRef<str>]) -> String {
+pub(super) fn join_ranges(names: &[impl AsRef<str>]) -> String {
     let parts = names.iter().map(|name| {
         let name = name.as_ref();
         let numbered = name.rsplit_once('-');
@@ -479,13 +482,13 @@ pub(super) fn ranges(names: &[impl AsRef<str>]) -> String {
     let runs = parts.chunk_by(|(stem, number), (next_stem, next)| {
         stem == next_stem && number.is_some_and(|number| *next == number.checked_add(1))
     });
-    let said = |(stem, number): &(&str, Option<u32>)| match number {
+    let format_name = |(stem, number): &(&str, Option<u32>)| match number {
         Some(number) => format!("{stem}-{number}"),
         None => (*stem).to_owned(),
     };
     let runs = runs.map(|run| match run {
-        [first, _, .., last] => format!("{}..{}", said(first), said(last)),
-        few => few.iter().map(said).collect::<Vec<_>>().join(", "),
+        [first, _, .., last] => format!("{}..{}", format_name(first), format_name(last)),
+        few => few.iter().map(format_name).collect::<Vec<_>>().join(", "),
     });
     runs.collect::<Vec<_>>().join(", ")
 }

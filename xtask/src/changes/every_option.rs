@@ -79,7 +79,7 @@ impl Edit<'_> {
         let described = |cluster: &Cluster| {
             Some(Description {
                 compiled: vec![compile(cluster).ok()?],
-                named: BTreeMap::new(),
+                all_clusters: BTreeMap::new(),
                 scope: Scope::All,
             })
         };
@@ -170,8 +170,8 @@ fn comment(old: &Description, new: &Description) -> String {
         .tree()
         .into_iter()
         .map(|(path, file)| (path, file.text.into_bytes(), file.executable));
-    let comparison = Baseline::committed(files)
-        .compared(&tree, &new.scope)
+    let comparison = Baseline::from_commit(files)
+        .compare_with_diffs(&tree, &new.scope)
         .unwrap();
     let report = Report::of(
         new,
@@ -223,7 +223,7 @@ fn the_comment_repeats_no_secret_of_the_description() {
         let secret = calls[0];
         let web = components::web().env("STRIPE_KEY", secret);
         let mut cluster =
-            components::around(web.file("/app/a.ini", format!("password = {secret}\n")));
+            components::cluster_with(web.file("/app/a.ini", format!("password = {secret}\n")));
         let pager = Receiver::webhook("pager", format!("https://example.com/hook/{secret}"));
         cluster.add(
             Alertmanager::new("alerts")

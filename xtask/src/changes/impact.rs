@@ -7,7 +7,7 @@ use lurus_spec::file_tree::TreePath;
 
 use super::effect::{Line, Severity};
 use super::resized::PreviousSettings;
-use super::{Compose, by_place, lines_at};
+use super::{Compose, by_place, steps_at};
 use crate::repo::sync::FileDiff;
 use crate::system::terminal::{ERROR, HEADING, SUCCESS, WARNING};
 
@@ -15,10 +15,10 @@ mod firewall;
 mod order;
 mod overview;
 
-pub(crate) use self::order::{Disturbance, Stale, forced_restarts, order};
-pub(super) use self::order::{disturbance, orders};
+pub(crate) use self::order::{Disruption, StaleMembers, forced_restarts, order};
+pub(super) use self::order::{disruption, orders};
 pub(super) use self::overview::Overview;
-pub(crate) use self::overview::fits;
+pub(crate) use self::overview::fits_screen;
 
 /// The cost of a change in one place, the most dangerous steps first; or the reason why it is unknown.
 pub(super) struct TargetCost {
@@ -34,11 +34,11 @@ pub(super) fn costs_by_place(
     earlier: &PreviousSettings<'_>,
 ) -> Vec<TargetCost> {
     let places = by_place(compose, diffs).into_iter();
-    let prices = places.map(|(place, diffs)| TargetCost {
-        lines: lines_at(&place, compose, &diffs, earlier).map_err(Clone::clone),
+    let target_costs = places.map(|(place, diffs)| TargetCost {
+        lines: steps_at(&place, compose, &diffs, earlier).map_err(Clone::clone),
         place,
     });
-    prices.collect()
+    target_costs.collect()
 }
 
 impl TargetCost {

@@ -5,22 +5,22 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::file_tree::Impact;
 use lurus_spec::plan::Cost;
-use lurus_spec::plan::cost::ONLY_REMOVED;
+use lurus_spec::plan::cost::REMOVAL_SUFFIX;
 use lurus_spec::yaml;
 use serde_json::Value;
 
 use crate::repo::sync::FileDiff;
 
-/// The cost of changing a file, as [`of_texts`] calculates it.
+/// The cost of changing a file, as [`text_costs`] calculates it.
 pub(super) fn costs(diff: &FileDiff, impact: &Impact) -> BTreeMap<Cost, BTreeSet<String>> {
     let (before, after) = (diff.before.as_deref(), diff.after.as_deref());
-    of_texts(before, after, &impact.cost, &impact.keys)
+    text_costs(before, after, &impact.cost, &impact.keys)
 }
 
 /// The cost of changing a text: each cost with the keys that have it. The cost of the whole text has no keys.
 ///
 /// The cost of the whole text applies if no key has its own cost, or if the two texts cannot be compared.
-pub(super) fn of_texts(
+pub(super) fn text_costs(
     before: Option<&str>,
     after: Option<&str>,
     cost: &Cost,
@@ -35,20 +35,20 @@ pub(super) fn of_texts(
         return whole();
     };
     let mut costs: BTreeMap<Cost, BTreeSet<String>> = BTreeMap::new();
-    let paths = changed(&before, &after);
+    let paths = changed_key_paths(&before, &after);
     let is_in =
         |side: &Value, path: &[String]| !path.iter().fold(side, |value, key| &value[key]).is_null();
     let added = paths.iter().filter(|path| !is_in(&before, path));
     let added = Vec::from_iter(added.map(|path| path.join(".")));
     for path in &paths {
-        let own = entry(&path.join("."), keys).map(|(key, cost)| {
+        let key_entry_cost = entry(&path.join("."), keys).map(|(key, cost)| {
             let is_only_removed =
                 !is_in(&after, path) && !added.iter().any(|other| other.starts_with(key));
-            keys.get(&format!("{key}{ONLY_REMOVED}"))
+            keys.get(&format!("{key}{REMOVAL_SUFFIX}"))
                 .filter(|_| is_only_removed)
                 .unwrap_or(cost)
         });
-        match own {
+        match key_entry_cost {
             Some(cost) => {
                 let changed = costs.entry(cost.clone()).or_default();
                 changed.extend(path.last().cloned());
@@ -64,22 +64,22 @@ pub(super) fn of_texts(
 }
 
 /// The cost of the longest entry of `keys` that contains this key.
-pub(crate) fn of_key<'k>(key: &str, keys: &'k BTreeMap<String, Cost>) -> Option<&'k Cost> {
+pub(crate) fn key_cost<'k>(key: &str, keys: &'k BTreeMap<String, Cost>) -> Option<&'k Cost> {
     entry(key, keys).map(|(_, cost)| cost)
 }
 
 fn entry<'k>(key: &str, keys: &'k BTreeMap<String, Cost>) -> Option<(&'k String, &'k Cost)> {
-    let stands = |whole: &str| {
+    let is_under = |whole: &str| {
         key.strip_prefix(whole)
             .is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
     };
     keys.iter()
-        .filter(|(key, _)| stands(key))
+        .filter(|(key, _)| is_under(key))
         .max_by_key(|(key, _)| key.len())
 }
 
 /// The paths of the keys whose values differ. A list counts as one value.
-fn changed(before: &Value, after: &Value) -> Vec<Vec<String>> {
+fn changed_key_paths(before: &Value, after: &Value) -> Vec<Vec<String>> {
     let (Value::Object(old), Value::Object(new)) = (before, after) else {
         return match before == after {
             true => Vec::new(),
@@ -89,7 +89,7 @@ fn changed(before: &Value, after: &Value) -> Vec<Vec<String>> {
     let keys: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
     let mut paths = Vec::new();
     for key in keys {
-        for mut path in changed(&before[key], &after[key]) {
+        for mut path in changed_key_paths(&before[key], &after[key]) {
             path.insert(0, key.clone());
             paths.push(path);
         }

@@ -11,15 +11,17 @@ use crate::repo::description::Description;
 use crate::repo::sync::Comparison;
 
 /// The costs by folder of the host, and by member. Only the target `hosts` uses addresses from the description.
-pub(super) fn moved(
+pub(super) fn move_costs(
     description: &Description,
     comparison: &Comparison,
 ) -> BTreeMap<String, BTreeMap<String, Cost>> {
     let of_cluster = description.compiled.iter().filter_map(|compiled| {
         let name = &compiled.name;
         let plan = compiled.plans.get(Hosts.name())?;
-        let before = Record::parse(&comparison.before(&format!("{name}/{NAME}"))?);
-        let moved = before.moved(&compiled.record, plan).into_iter();
+        let before = Record::parse(&comparison.old_text(&format!("{name}/{NAME}"))?);
+        let moved = before
+            .readdressing_steps(&compiled.record, plan)
+            .into_iter();
         Some(moved.map(move |(host, members)| {
             let members = members.into_iter();
             let members = members.map(|(member, cost)| (member.to_string(), cost));

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use lurus_spec::targets::k3s::objects;
+use lurus_spec::targets::k3s::parse_objects;
 use serde_json::Value;
 
 use crate::repo::sync::{Comparison, FileDiff};
 
 /// A line about a cluster that has run on Kubernetes; `None` if it needs nothing new.
-pub(super) fn needed(
+pub(super) fn new_secrets_line(
     cluster: &str,
     diffs: &[&FileDiff],
     comparison: &Comparison,
@@ -18,13 +18,15 @@ pub(super) fn needed(
     for diff in diffs {
         let path = diff.path.as_str();
         if path.starts_with(&folder) && path.ends_with(".yaml") {
-            new.extend(&used(diff.after.as_deref()) - &used(diff.before.as_deref()));
+            new.extend(
+                &used_secrets(diff.after.as_deref()) - &used_secrets(diff.before.as_deref()),
+            );
         }
     }
-    let earlier = comparison.before(&format!("{folder}kustomization.yaml"))?;
+    let earlier = comparison.old_text(&format!("{folder}kustomization.yaml"))?;
     for path in earlier.lines().filter_map(|line| line.strip_prefix("  - ")) {
         if !new.is_empty() && !path.starts_with("configmaps/") {
-            new = &new - &used(comparison.before(&format!("{folder}{path}")).as_deref());
+            new = &new - &used_secrets(comparison.old_text(&format!("{folder}{path}")).as_deref());
         }
     }
     (!new.is_empty()).then(|| {
@@ -36,8 +38,8 @@ pub(super) fn needed(
 }
 
 /// The Secrets that the pods of a manifest mount or pull with, and the keys that they read.
-fn used(manifest: Option<&str>) -> BTreeSet<String> {
-    let objects = manifest.and_then(|text| objects(text).ok().flatten());
+fn used_secrets(manifest: Option<&str>) -> BTreeSet<String> {
+    let objects = manifest.and_then(|text| parse_objects(text).ok().flatten());
     let objects = objects.unwrap_or_default();
     let (mut found, mut left) = (BTreeSet::new(), Vec::from_iter(objects.values()));
     while let Some(value) = left.pop() {

@@ -13,11 +13,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::repo::sync::FileDiff;
 use lurus_spec::file_tree::Impact;
 use lurus_spec::plan::{Cost, Steps};
-use lurus_spec::targets::k3s::objects;
+use lurus_spec::targets::k3s::parse_objects;
 use serde_json::Value;
 
-use super::effect::{Line, Severity, line, ranges};
-use super::key_costs::of_texts;
+use super::effect::{Line, Severity, cost_line, join_ranges};
+use super::key_costs::text_costs;
 use object::Object;
 
 /// The objects of a file that are added, removed or changed, by kind and name.
@@ -37,7 +37,7 @@ struct Change {
 #[derive(Default)]
 struct Texts {
     /// `a.conf in ConfigMap a-config`
-    named: BTreeSet<String>,
+    labels: BTreeSet<String>,
     /// The costs of whole files that change, as their components define them.
     file_costs: BTreeSet<Cost>,
     /// The costs of single keys in these files, each key as `ttl in a.yml`.
@@ -55,7 +55,7 @@ impl Objects {
         // Documents that are identical in both versions are skipped, because reading them takes longer than everything else.
         let read = |one: &BTreeSet<&str>, other| {
             let documents: Vec<&str> = one.difference(other).copied().collect();
-            objects(&documents.join("\n---\n")).ok().flatten()
+            parse_objects(&documents.join("\n---\n")).ok().flatten()
         };
         let (mut of_before, mut of_after) = (read(&before, &after)?, read(&after, &before)?);
         let keys: BTreeSet<_> = of_before.keys().chain(of_after.keys()).cloned().collect();
@@ -139,7 +139,7 @@ impl Objects {
         }
         // The lines for recreated pods already name these files.
         let rolls = lines.iter().any(|line| line.severity == Severity::Recreate);
-        applied.retain(|object| !(rolls && object.kind == "ConfigMap" && !texts.named.is_empty()));
+        applied.retain(|object| !(rolls && object.kind == "ConfigMap" && !texts.labels.is_empty()));
         if !applied.is_empty() {
             let names: Vec<String> = applied.iter().map(Object::to_string).collect();
             let mut text = names.join(", ");
@@ -148,7 +148,7 @@ impl Objects {
             }
             lines.push(Line::new(Severity::Apply, text));
         }
-        lines.extend(orphaned(&removed));
+        lines.extend(orphaned_objects(&removed));
         lines
     }
 
@@ -163,13 +163,13 @@ impl Objects {
             let keys = [before, after].into_iter().filter_map(Value::as_object);
             let keys: BTreeSet<&String> = keys.flat_map(serde_json::Map::keys).collect();
             for key in keys.into_iter().filter(|key| before[*key] != after[*key]) {
-                let declared = impact.texts.get(key);
+                let declared = impact.embedded_files.get(key);
                 let text = declared.map_or(key, |declared| &declared.name);
-                texts.named.insert(format!("{text} in {kind} {name}"));
+                texts.labels.insert(format!("{text} in {kind} {name}"));
                 // No component reads it any more.
                 let Some(declared) = declared else { continue };
                 let (before, after) = (before[key].as_str(), after[key].as_str());
-                for (cost, keys) in of_texts(before, after, &declared.cost, &declared.keys) {
+                for (cost, keys) in text_costs(before, after, &declared.cost, &declared.keys) {
                     if keys.is_empty() {
                         texts.file_costs.insert(cost);
                     } else {
@@ -199,7 +199,7 @@ impl Texts {
         whole
             .map(|cost| (cost, String::new()))
             .chain(keys)
-            .map(|(cost, because)| line(cost, &ranges(&members), &because))
+            .map(|(cost, because)| cost_line(cost, &join_ranges(&members), &because))
             .collect()
     }
 
@@ -209,7 +209,7 @@ impl Texts {
         for cost in &self.file_costs {
             let how = match cost {
                 Cost::Procedure(how) => how,
-                Cost::Steps(steps) => &steps.says,
+                Cost::Steps(steps) => &steps.description,
                 Cost::Nothing
                 | Cost::Reload(_)
                 | Cost::Restart
@@ -223,15 +223,18 @@ impl Texts {
 }
 
 /// Objects that are no longer described. Applying the other objects does not delete them.
-fn orphaned(removed: &[Object<'_>]) -> Vec<Line> {
-    let mut by_space: BTreeMap<Option<&str>, Vec<&Object<'_>>> = BTreeMap::new();
+fn orphaned_objects(removed: &[Object<'_>]) -> Vec<Line> {
+    let mut by_namespace: BTreeMap<Option<&str>, Vec<&Object<'_>>> = BTreeMap::new();
     // Kubernetes deletes a finished job automatically, because the job's definition says so.
     for object in removed.iter().filter(|object| object.kind != "Job") {
-        by_space.entry(object.namespace()).or_default().push(object);
+        by_namespace
+            .entry(object.namespace())
+            .or_default()
+            .push(object);
     }
-    let lines = by_space.into_values().map(|objects| {
+    let lines = by_namespace.into_values().map(|objects| {
         let names: Vec<String> = objects.iter().map(ToString::to_string).collect();
-        let (names, delete) = (names.join(", "), object::delete(&objects));
+        let (names, delete) = (names.join(", "), object::delete_command(&objects));
         let text = format!("{names}: stays until you run `{delete}`");
         Line::new(Severity::Removed, text)
     });

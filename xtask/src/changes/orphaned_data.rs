@@ -5,19 +5,19 @@
 use lurus_spec::Compiled;
 use lurus_spec::plan::{Plan, Workload};
 use lurus_spec::product::rules::dangers::{is_disposable, is_fully_replicated};
-use lurus_spec::settings::resized::recorded;
+use lurus_spec::settings::resized::recorded_values;
 use lurus_spec::settings::{Record, Subject};
 use lurus_spec::targets::{PersistentVolumes, Target};
 
 use super::effect::{Line, Severity};
 use super::relocated::{is_rebuilt, is_routine, relocations};
-use super::resized::{number, resized};
+use super::resized::{member_number, resize_steps};
 use crate::repo::sync::FileDiff;
 use lurus_spec::plan::{Cost, Platform as _, Steps};
 use lurus_spec::targets::hosts::Hosts;
 
 /// The steps for members that a rollout moves away from this place. Their volumes are taken out of `before`.
-fn moves(
+fn move_steps(
     plan: &Plan,
     record: &Record,
     now: &Record,
@@ -54,9 +54,13 @@ fn moves(
             }
             false => "its volumes are copied while it runs, and it is down for the last changes",
         };
-        let cost = Cost::Steps(Steps::renewed(how.into()));
+        let cost = Cost::Steps(Steps::rolling_restart(how.into()));
         let because = format!(" (moves to {})", member.host);
-        Some(super::effect::line(&cost, member.name.as_str(), &because))
+        Some(super::effect::cost_line(
+            &cost,
+            member.name.as_str(),
+            &because,
+        ))
     });
     lines.collect()
 }
@@ -67,10 +71,10 @@ fn is_dispensable(plan: &Plan, record: &Record, member: &str) -> bool {
         let Subject::Component(name) = subject else {
             return false;
         };
-        let kind = recorded(record, subject, "").concat();
+        let kind = recorded_values(record, subject, "").concat();
         let is_surplus = |group: &Workload| {
             group.name.as_str() == name
-                && number(group, member).is_some_and(|number| number > group.members.len())
+                && member_number(group, member).is_some_and(|number| number > group.members.len())
         };
         is_disposable(&kind, name, member)
             || is_fully_replicated(&kind) && plan.workloads.iter().any(is_surplus)
@@ -78,7 +82,7 @@ fn is_dispensable(plan: &Plan, record: &Record, member: &str) -> bool {
 }
 
 /// The steps for members that come or go, and the data that would no longer be found, according to the target's own files.
-pub(super) fn lost(
+pub(super) fn orphaned_data_steps(
     target: &dyn Target,
     diffs: &[&FileDiff],
     earlier: Option<&(Record, &Compiled)>,
@@ -120,9 +124,15 @@ pub(super) fn lost(
             }
         }
         let on_hosts = (target.name() == Hosts.name()).then_some(&compiled.record);
-        let mut lines = resized(record, on_hosts, plan, &mut before, &after);
+        let mut lines = resize_steps(record, on_hosts, plan, &mut before, &after);
         if on_hosts.is_some() && !before.volumes.is_empty() {
-            lines.extend(moves(plan, record, &compiled.record, &mut before, &after));
+            lines.extend(move_steps(
+                plan,
+                record,
+                &compiled.record,
+                &mut before,
+                &after,
+            ));
         }
         before.volumes.retain(|volume, users| {
             after.volumes.contains_key(volume)
@@ -133,7 +143,7 @@ pub(super) fn lost(
     });
     let mut lines = lines.unwrap_or_default();
     before.members = stateful;
-    let lost = before.lost(&after).into_iter();
+    let lost = before.lost_data(&after).into_iter();
     lines.extend(lost.map(|text| Line::new(Severity::Danger, text)));
     lines
 }
@@ -231,7 +241,7 @@ mod tests {
                 None,
                 None,
             );
-            let lines = lost(&targets::local::Local, &[&diff], Some(&earlier));
+            let lines = orphaned_data_steps(&targets::local::Local, &[&diff], Some(&earlier));
             assert_eq!(lines.len(), dangers, "{:?}", texts(&lines));
         }
     }
@@ -240,7 +250,7 @@ mod tests {
     fn a_target_of_another_format_loses_no_volume_unseen() {
         let (before, after) = ("pg-1 pg-1-data\n", "pg-1 data-of-pg-1\n");
         let diff = changed_file("shop/units/all", Some(before), Some(after), None);
-        let lines = lost(&Units, &[&diff], None);
+        let lines = orphaned_data_steps(&Units, &[&diff], None);
         assert_eq!(
             texts(&lines),
             [

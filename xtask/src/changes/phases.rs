@@ -84,7 +84,7 @@ phases! {
 #[derive(Debug, Default)]
 pub(crate) struct Work<'p> {
     /// The hosts of [`Phase::OpenFirewalls`].
-    pub(crate) opened: Vec<String>,
+    pub(crate) firewalls_to_open: Vec<String>,
     pub(crate) set_ups: Vec<SetUp>,
     /// The settings that [`Phase::Vacate`] changes before any member stops.
     pub(crate) before_departures: Vec<UpdateStep<'p>>,
@@ -93,9 +93,9 @@ pub(crate) struct Work<'p> {
     pub(crate) fenced: Vec<String>,
     /// Those of [`Phase::UpdateComponents`].
     pub(crate) batches: Vec<UpdateStep<'p>>,
-    pub(crate) closed: Vec<String>,
+    pub(crate) firewalls_to_close: Vec<String>,
     /// The hosts that get other addresses. No phase does that: it is a procedure of the runbook.
-    pub(crate) readdressed: Vec<String>,
+    pub(crate) readdressed_hosts: Vec<String>,
 }
 
 /// Hosts whose system files are replaced.
@@ -113,7 +113,7 @@ pub(crate) struct UpdateStep<'p> {
     /// The hosts with members that get new containers, and the names of these.
     pub(crate) hosts: Vec<(String, Vec<String>)>,
     /// Whether their images are built again.
-    pub(crate) builds: bool,
+    pub(crate) rebuilds_images: bool,
     /// The commands for running members.
     pub(crate) lines: Vec<String>,
     /// Whether a procedure follows those.
@@ -137,7 +137,7 @@ impl<'p> UpdateStep<'p> {
             component,
             update,
             hosts: Vec::new(),
-            builds: false,
+            rebuilds_images: false,
             lines: Vec::new(),
             has_procedure: false,
         }
@@ -155,14 +155,14 @@ impl<'p> UpdateStep<'p> {
         plan: &Plan,
         component: &'p Name,
         update: Update,
-        is_meant: impl Fn(&str, &str) -> bool,
+        is_selected: impl Fn(&str, &str) -> bool,
     ) -> Self {
         let hosts = plan.members_by_host(component).into_iter();
         let hosts = hosts.filter_map(|(host, members)| {
             let members = members.iter().map(|member| member.name.as_str());
-            let meant = members.filter(|member| is_meant(host.as_str(), member));
-            let meant = Vec::from_iter(meant.map(str::to_owned));
-            (!meant.is_empty()).then(|| (host.to_string(), meant))
+            let selected = members.filter(|member| is_selected(host.as_str(), member));
+            let selected = Vec::from_iter(selected.map(str::to_owned));
+            (!selected.is_empty()).then(|| (host.to_string(), selected))
         });
         Self {
             hosts: hosts.collect(),

@@ -9,15 +9,15 @@ use lurus_spec::settings::Record;
 use super::phases::{Update, UpdateStep};
 
 /// Moves their reloads before the start of each store that has more members `now` than in one of the `earlier` descriptions.
-pub(crate) fn proxies_first<'r>(
+pub(crate) fn reload_proxies_first<'r>(
     plan: &Plan,
     now: &Record,
     earlier: impl Iterator<Item = &'r Record> + Clone,
     batches: &mut [UpdateStep<'_>],
 ) {
     for store in plan.workloads.iter().filter(|group| group.leads.is_some()) {
-        let mut sizes = earlier.clone().map(|record| record.members_of(store));
-        let smaller = 1..now.members_of(store);
+        let mut sizes = earlier.clone().map(|record| record.member_count(store));
+        let smaller = 1..now.member_count(store);
         let starts =
             |batch: &UpdateStep<'_>| batch.starts_members() && *batch.component == store.component;
         if sizes.any(|size| smaller.contains(&size))
@@ -32,7 +32,7 @@ pub(crate) fn proxies_first<'r>(
 }
 
 /// The stores with a primary to which a component passes on connections.
-pub(super) fn stores_behind<'p>(
+pub(super) fn proxied_stores<'p>(
     plan: &'p Plan,
     proxy: &'p Name,
 ) -> impl Iterator<Item = &'p Workload> {
@@ -48,11 +48,13 @@ pub(super) fn stores_behind<'p>(
 fn clients<'p>(plan: &'p Plan, store: &'p Workload) -> impl Iterator<Item = &'p Workload> {
     let flows = plan.flows.iter().filter(move |flow| flow.to == store.name);
     let clients = flows.filter_map(move |flow| plan.workload(&flow.from));
-    clients.filter(move |one| one.component != store.component && !watches(plan, &one.component))
+    clients.filter(move |one| {
+        one.component != store.component && !checks_other_components(plan, &one.component)
+    })
 }
 
 /// Whether the check of a component is about the others.
-pub(crate) fn watches(plan: &Plan, component: &Name) -> bool {
+pub(crate) fn checks_other_components(plan: &Plan, component: &Name) -> bool {
     let mut order = plan.order.iter();
     order.any(|start_step| start_step.watches && start_step.component == *component)
 }

@@ -51,8 +51,8 @@ pub(crate) fn relocations<'p>(
         .members()
         .filter(|(workload, member)| !workload.volumes.is_empty() && is_numbered(workload, member));
     let found = numbered.filter_map(|(workload, member)| {
-        let held = |record| pinned_host(record, &workload.component, &member.name);
-        let from = match held(before).or(held(now)) {
+        let pinned_host_in = |record| pinned_host(record, &workload.component, &member.name);
+        let from = match pinned_host_in(before).or(pinned_host_in(now)) {
             Some(host) => Some(host).filter(|host| *host != member.host.as_str())?,
             None => changes
                 .iter()
@@ -88,7 +88,7 @@ fn former_host<'c>(
             let (from, _) = pairs.find(|(from, to)| *to == host && from != to)?;
             // A store that grows beyond the hosts of `on` lists the others in an option of its own.
             let is_further_host = workload.resizing.is_some()
-                && workload.members.len() > now.members_of(workload)
+                && workload.members.len() > now.member_count(workload)
                 && workload
                     .members
                     .iter()

@@ -20,16 +20,16 @@ pub(crate) struct Renamed {
     pub(crate) from: String,
     pub(crate) to: String,
     /// The name on the machines, under which its data is found.
-    pub(crate) known_as: String,
+    pub(crate) deployed_name: String,
     /// Whether the description keeps that name on the machines.
     pub(crate) keeps_name: bool,
 }
 
 /// Finds renamed clusters and hosts, and treats the old files of each as files of its new name.
-pub(crate) fn follow(before: &mut Baseline, description: &Description) -> Vec<Renamed> {
+pub(crate) fn apply_renames(before: &mut Baseline, description: &Description) -> Vec<Renamed> {
     let clusters = before.clusters();
     let mut removed: Vec<String> = clusters.iter().map(ToString::to_string).collect();
-    removed.retain(|name| !description.named.contains_key(name));
+    removed.retain(|name| !description.all_clusters.contains_key(name));
     let is_new = |compiled: &&Compiled| !clusters.contains(compiled.name.as_str());
     let mut new: Vec<&Compiled> = description.compiled.iter().filter(is_new).collect();
     let mut all = Vec::new();
@@ -38,16 +38,16 @@ pub(crate) fn follow(before: &mut Baseline, description: &Description) -> Vec<Re
             continue;
         };
         let record = Record::parse(&text);
-        let known_as = record.known_as().unwrap_or(&from);
+        let deployed_name = record.former_name().unwrap_or(&from);
         let scored = new.iter().enumerate().filter_map(|(at, compiled)| {
-            let keeps_name = compiled.known_as() == known_as;
-            let likeness = similarity(&record, &compiled.record);
-            (keeps_name || likeness.is_some()).then_some((keeps_name, likeness, at))
+            let keeps_name = compiled.deployed_name() == deployed_name;
+            let score = similarity(&record, &compiled.record);
+            (keeps_name || score.is_some()).then_some((keeps_name, score, at))
         });
         if let Some((keeps_name, _, at)) = scored.max() {
             all.push(Renamed {
                 to: new.remove(at).name.to_string(),
-                known_as: known_as.to_owned(),
+                deployed_name: deployed_name.to_owned(),
                 keeps_name,
                 from,
             });

@@ -19,13 +19,13 @@ use lurus_spec::targets::hosts::Hosts;
 use serde::Serialize;
 
 pub(crate) use self::comment::MAX_COMMENT_BYTES;
-use super::cause::unexplained;
-use super::danger::{Consents, Danger, endangered_in, with_consents};
+use super::cause::unexplained_files;
+use super::danger::{Consents, Danger, dangers_by_cluster_in, with_consents};
 use super::effect::Severity;
-use super::impact::{TargetCost, costs_by_place, disturbance, orders};
+use super::impact::{TargetCost, costs_by_place, disruption, orders};
 use super::renamed::Renamed;
-use super::resized::earlier;
-use super::{Disturbance, compose_at, compose_files, folder, manual_steps, new_secrets};
+use super::resized::previous_settings;
+use super::{Disruption, compose_at, compose_files, folder, manual_steps, new_secrets};
 use crate::repo::description::Description;
 use crate::repo::sync::{Comparison, FileDiff};
 
@@ -37,13 +37,13 @@ pub(crate) struct Report {
     /// New consents to changes that this comparison does not have.
     other_consents: Vec<String>,
     /// The [changes of sealed secrets](super::sealed::changes).
-    sealed: Vec<String>,
+    sealed_changes: Vec<String>,
     costs: Vec<TargetCost>,
     orders: String,
     /// Whether the comparison is with a commit, so that `gen` may have written the files already.
     pub(crate) has_base: bool,
     /// The places in which nothing has run so far.
-    pub(super) fresh: BTreeSet<String>,
+    pub(super) undeployed_places: BTreeSet<String>,
 }
 
 #[derive(Default)]
@@ -89,8 +89,8 @@ impl Report {
         comparison: &Comparison,
         renamed: &[Renamed],
         consents: &Consents,
-        sealed: Vec<String>,
-        felt: fn(&Plan, &Disturbance) -> Vec<String>,
+        sealed_changes: Vec<String>,
+        felt: fn(&Plan, &Disruption) -> Vec<String>,
     ) -> Self {
         let compose = compose_files(description, tree, comparison);
         let places = compose.keys().map(|path| folder(path.as_str()));
@@ -110,7 +110,7 @@ impl Report {
             let mut cluster = ClusterReport {
                 name: name.to_owned(),
                 renamed_from: renamed.map(|renamed| renamed.from.clone()),
-                files: counted(&diffs),
+                files: count_files_by_target(&diffs),
                 ..ClusterReport::default()
             };
             let mut all = description.compiled.iter();
@@ -118,7 +118,7 @@ impl Report {
                 Some(compiled) => {
                     cluster.compare_settings(compiled, comparison, &diffs);
                     cluster.compare_guarantees(compiled, &diffs);
-                    cluster.new_secrets = new_secrets::needed(name, &diffs, comparison);
+                    cluster.new_secrets = new_secrets::new_secrets_line(name, &diffs, comparison);
                     let place = format!("{name}/{}", Hosts.name());
                     if let Some(plan) = compiled
                         .plans
@@ -127,7 +127,7 @@ impl Report {
                     {
                         cluster.user_impact = Some(felt(
                             plan,
-                            &disturbance(compiled, plan, &compose, comparison),
+                            &disruption(compiled, plan, &compose, comparison),
                         ));
                         cluster.manual_steps =
                             manual_steps(description, &compose, comparison, &place);
@@ -140,25 +140,25 @@ impl Report {
         let costs = costs_by_place(
             &compose,
             &comparison.diffs,
-            &earlier(description, comparison),
+            &previous_settings(description, comparison),
         );
-        for price in &costs {
-            let mut lines = price.lines.iter().flatten();
+        for target_cost in &costs {
+            let mut lines = target_cost.lines.iter().flatten();
             if lines.any(|line| line.severity == Severity::Danger) {
-                cleared.remove(price.place.split('/').next().unwrap_or_default());
+                cleared.remove(target_cost.place.split('/').next().unwrap_or_default());
             }
         }
-        let found = endangered_in(description, comparison, renamed, &compose, &cleared);
+        let found = dangers_by_cluster_in(description, comparison, renamed, &compose, &cleared);
         let dangers = with_consents(description, found, consents);
         Self {
             clusters: clusters.collect(),
             other_consents: consents.unused(&dangers),
             dangers,
-            sealed,
+            sealed_changes,
             costs,
             has_base: false,
             orders: orders(description, &compose, comparison),
-            fresh: fresh.map(str::to_owned).collect(),
+            undeployed_places: fresh.map(str::to_owned).collect(),
         }
     }
 
@@ -168,7 +168,7 @@ impl Report {
 
     /// Whether something changes outside the generated files: a consent, or a sealed secret.
     pub(crate) fn has_other_changes(&self) -> bool {
-        !self.sealed.is_empty() || !self.other_consents.is_empty()
+        !self.sealed_changes.is_empty() || !self.other_consents.is_empty()
     }
 
     /// Whether another version of Lurus wrote the earlier files of a cluster.
@@ -185,7 +185,7 @@ impl ClusterReport {
         comparison: &Comparison,
         diffs: &[&FileDiff],
     ) {
-        let recorded = comparison.before(&format!("{}/{}", self.name, settings::NAME));
+        let recorded = comparison.old_text(&format!("{}/{}", self.name, settings::NAME));
         self.state = match recorded {
             Some(_) => State::Changed,
             None if comparison.had_files(&self.name) => State::Unknown,
@@ -204,7 +204,7 @@ impl ClusterReport {
         self.added_or_removed = &before ^ &after;
         if self.state == State::Changed {
             self.unexplained =
-                unexplained(compiled, &self.settings, diffs, &comparison.changes.edited);
+                unexplained_files(compiled, &self.settings, diffs, &comparison.changes.edited);
             for change in old.changes(new) {
                 if let Some(why) = new.irreversible_reason(&change) {
                     self.irreversible.push(format!("{change}: {why}"));
@@ -227,7 +227,7 @@ fn is_lurus_version(change: &Change) -> bool {
     change.subject == Subject::Cluster && change.option == LURUS_VERSION
 }
 
-fn counted(diffs: &[&FileDiff]) -> BTreeMap<&'static str, usize> {
+fn count_files_by_target(diffs: &[&FileDiff]) -> BTreeMap<&'static str, usize> {
     let mut files = BTreeMap::new();
     for diff in diffs {
         let first = diff.path.as_str().split('/').nth(1).unwrap_or_default();

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use lurus_spec::Compiled;
 use lurus_spec::plan::{Cost, Plan, Steps, Workload};
-use lurus_spec::settings::resized::recorded;
+use lurus_spec::settings::resized::recorded_values;
 use lurus_spec::settings::{NAME, Record, Subject};
 use lurus_spec::targets::PersistentVolumes;
 
-use super::effect::{Line, line, ranges};
+use super::effect::{Line, cost_line, join_ranges};
 use super::relocated::relocations;
 use crate::repo::description::Description;
 use crate::repo::sync::Comparison;
@@ -17,12 +17,12 @@ use crate::repo::sync::Comparison;
 /// The earlier settings of each cluster that was described before, with the cluster as it is described now.
 pub(super) type PreviousSettings<'d> = BTreeMap<&'d str, (Record, &'d Compiled)>;
 
-pub(super) fn earlier<'d>(
+pub(super) fn previous_settings<'d>(
     description: &'d Description,
     comparison: &Comparison,
 ) -> PreviousSettings<'d> {
     let all = description.compiled.iter().filter_map(|compiled| {
-        let before = comparison.before(&format!("{}/{NAME}", compiled.name))?;
+        let before = comparison.old_text(&format!("{}/{NAME}", compiled.name))?;
         Some((compiled.name.as_str(), (Record::parse(&before), compiled)))
     });
     all.collect()
@@ -30,7 +30,7 @@ pub(super) fn earlier<'d>(
 
 /// The steps for members that are new or gone. Volumes of members whose component says how they leave are taken out of `before`:
 /// they may stay behind. `on_hosts` has today's settings if the plan is that of `hosts`, where a rollout follows the contracts.
-pub(super) fn resized(
+pub(super) fn resize_steps(
     record: &Record,
     on_hosts: Option<&Record>,
     plan: &Plan,
@@ -40,22 +40,22 @@ pub(super) fn resized(
     let mut steps: BTreeMap<(Cost, &str), Vec<String>> = BTreeMap::new();
     for workload in &plan.workloads {
         let name = |number: usize| format!("{}-{number}", workload.name);
-        let new = numbers(workload, after, before);
+        let new = volume_numbers(workload, after, before);
         let is_automatic = on_hosts.is_some() && workload.membership.is_automatic();
         let by_rollout = |cost| match (cost, is_automatic) {
-            (Cost::Procedure(steps), true) => Cost::Steps(Steps::renewed(steps)),
+            (Cost::Procedure(steps), true) => Cost::Steps(Steps::rolling_restart(steps)),
             (other, _) => other,
         };
         // Where all of them are new, they do not join anybody.
         if (1..workload.members.len()).contains(&new.len())
-            && let Some(cost) = record.joined(workload).map(by_rollout)
+            && let Some(cost) = record.join_steps(workload).map(by_rollout)
             && !on_hosts.is_some_and(|now| are_replacements(plan, record, now, workload))
         {
             let cost = first_peers(record, plan, workload).unwrap_or(cost);
             let of_cost = steps.entry((cost, " (new)")).or_default();
             of_cost.extend(new.values().copied().map(name));
         }
-        for (volume, number) in numbers(workload, before, after) {
+        for (volume, number) in volume_numbers(workload, before, after) {
             if let Some(cost) = record.removal_cost(workload, number).map(by_rollout) {
                 before.volumes.remove(&volume);
                 let of_cost = steps.entry((cost, " (no longer described)")).or_default();
@@ -66,7 +66,7 @@ pub(super) fn resized(
     steps.retain(|_, members| !members.is_empty());
     let lines = steps.into_iter();
     lines
-        .map(|((cost, because), members)| line(&cost, &ranges(&members), because))
+        .map(|((cost, because), members)| cost_line(&cost, &join_ranges(&members), because))
         .collect()
 }
 
@@ -81,15 +81,15 @@ fn are_replacements(plan: &Plan, before: &Record, now: &Record, group: &Workload
 /// A cluster without failover is meant to get a majority of new members at once. On Docker, `rollout` joins them and `up` refuses them.
 fn first_peers(record: &Record, plan: &Plan, workload: &Workload) -> Option<Cost> {
     workload.membership.list.as_ref()?;
-    let was_alone = !recorded(record, &Subject::Cluster, "without_failover").is_empty();
+    let was_alone = !recorded_values(record, &Subject::Cluster, "without_failover").is_empty();
     let expected = "on hosts, `rollout` joins one member at a time; started together by Compose, they would form a second, empty cluster";
     (was_alone && plan.member_network.is_none())
-        .then(|| Cost::Steps(Steps::renewed(expected.into())))
+        .then(|| Cost::Steps(Steps::rolling_restart(expected.into())))
 }
 
 /// The volumes that only these files have, each with the number of the member of a workload that owns it, where that member is not
 /// in the others either.
-fn numbers(
+fn volume_numbers(
     workload: &Workload,
     these: &PersistentVolumes,
     others: &PersistentVolumes,
@@ -98,14 +98,14 @@ fn numbers(
     let only_here = volumes.filter(|(volume, _)| !others.volumes.contains_key(*volume));
     let owned = only_here.filter_map(|(volume, users)| {
         let mut users = users.iter().filter(|user| !others.members.contains(*user));
-        let number = users.find_map(|user| number(workload, user))?;
+        let number = users.find_map(|user| member_number(workload, user))?;
         Some((volume.clone(), number))
     });
     owned.collect()
 }
 
 /// The number of a member, from its name: `store-3`, or `data-store-3` where the name is that of its claim.
-pub(super) fn number(workload: &Workload, user: &str) -> Option<usize> {
+pub(super) fn member_number(workload: &Workload, user: &str) -> Option<usize> {
     let volumes = workload.volumes.iter();
     let claims = volumes.filter_map(|volume| user.strip_prefix(volume.name)?.strip_prefix('-'));
     let mut names = claims.chain([user]);
@@ -154,13 +154,13 @@ mod tests {
             });
         let (mut before, after) = (volumes_of(before), volumes_of(after));
         let plan = &compiled.plans[Hosts.name()];
-        let lines = resized(&Record::parse(&text), None, plan, &mut before, &after);
+        let lines = resize_steps(&Record::parse(&text), None, plan, &mut before, &after);
         // Up to the first colon: the rest is in the words of the component.
         let lines = texts(&lines).into_iter().map(|text| {
             let parts: Vec<&str> = text.splitn(3, ": ").take(2).collect();
             parts.join(": ")
         });
-        (lines.collect(), before.lost(&after).len())
+        (lines.collect(), before.lost_data(&after).len())
     }
 
     #[test]

@@ -11,7 +11,7 @@ use walkdir::WalkDir;
 use crate::repo::commit::Commit;
 use crate::system::outcome::Failure;
 use crate::system::stray_files::is_stray;
-use crate::system::terminal::count;
+use crate::system::terminal::pluralize;
 
 /// Contents by their paths in `secrets/`.
 type Files = BTreeMap<String, Vec<u8>>;
@@ -26,7 +26,7 @@ pub(crate) fn changes(
     let before: Files = before
         .map(|(path, text, _)| (path.to_string(), text))
         .collect();
-    let after = on_disk(folder)?;
+    let after = read_from_disk(folder)?;
     let mut lines = Vec::new();
     let mut files = BTreeMap::<_, Vec<&str>>::new();
     for path in before.keys().chain(after.keys()).collect::<BTreeSet<_>>() {
@@ -55,13 +55,13 @@ pub(crate) fn changes(
         }
     }
     for ((cluster, what), names) in files {
-        let names = listed(&names).into_iter();
+        let names = summarize_names(&names).into_iter();
         lines.extend(names.map(|name| format!("{cluster}: {what}: {name}")));
     }
     Ok(lines)
 }
 
-fn on_disk(folder: &Utf8Path) -> Result<Files, Failure> {
+fn read_from_disk(folder: &Utf8Path) -> Result<Files, Failure> {
     let mut files = Files::new();
     if !folder.is_dir() {
         return Ok(files);
@@ -88,19 +88,19 @@ fn readers(file: Option<&Vec<u8>>) -> BTreeSet<Vec<String>> {
 
 /// The line with only the end of its key, which shows a new key under an old name.
 fn abbreviate_key(words: &[String]) -> String {
-    const SHORTEST_KEY: usize = 60;
-    const END: usize = 16;
-    let words = words
-        .iter()
-        .map(|word| match word.is_ascii() && word.len() >= SHORTEST_KEY {
-            true => format!("…{}", word[word.len() - END..].escape_debug()),
+    const MIN_KEY_LENGTH: usize = 60;
+    const KEY_SUFFIX_LENGTH: usize = 16;
+    let words = words.iter().map(
+        |word| match word.is_ascii() && word.len() >= MIN_KEY_LENGTH {
+            true => format!("…{}", word[word.len() - KEY_SUFFIX_LENGTH..].escape_debug()),
             false => word.escape_debug().to_string(),
-        });
+        },
+    );
     words.collect::<Vec<_>>().join(" ")
 }
 
 /// The names. A renewal changes dozens of certificates, so many files in one folder of `provided/` are counted.
-fn listed(names: &[&str]) -> Vec<String> {
+fn summarize_names(names: &[&str]) -> Vec<String> {
     const MAX_LISTED: usize = 4;
     let mut folders = BTreeMap::<_, Vec<String>>::new();
     for name in names {
@@ -112,7 +112,7 @@ fn listed(names: &[&str]) -> Vec<String> {
         .into_iter()
         .flat_map(|(folder, names)| match names.len() {
             ..=MAX_LISTED => names,
-            many => vec![format!("{} in {folder}", count(many, "file"))],
+            many => vec![format!("{} in {folder}", pluralize(many, "file"))],
         });
     listed.collect()
 }

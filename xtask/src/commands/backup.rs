@@ -47,12 +47,11 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let format = (arguments.message_format == Format::Json).then_some("json");
     let mut request = Request::new("backup", verb, &cluster, arguments.store.as_deref())
         .option("message-format", format);
-    noun.clone_into(&mut request.noun);
+    noun.clone_into(&mut request.label);
     let mut failures = Vec::new();
     for automation in request.candidates(&cluster.plan)? {
         request.subject = Some(automation.subject.clone());
-        match Run::new(workspace, &cluster, &request)?
-            .carry_out(&Approval::new(arguments.plan, true))
+        match Run::new(workspace, &cluster, &request)?.execute(&Approval::new(arguments.plan, true))
         {
             // One broken store must not leave the others without a backup.
             Err(Failure::Machine(why)) if !why.ends_with("interrupted") => failures.push(why),

@@ -10,13 +10,13 @@ use lurus_spec::plan::client_access::UnreachableStore;
 use lurus_spec::report::json::{Package, messages};
 use lurus_spec::report::{Code, Diagnostic};
 
-use crate::repo::cargo::{Metadata, no_cargo};
-use crate::repo::description::{check_and_compile_in, clusters, found, rules, summary};
+use crate::repo::cargo::{Metadata, cargo_missing_error};
+use crate::repo::description::{check_and_compile_in, clusters, format_findings, rules, summary};
 use crate::repo::workspace::Workspace;
 use crate::secrets::sealed;
 use crate::system::format::Format;
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::terminal::{ERROR, SUCCESS, WARNING, count, eprint, print};
+use crate::system::terminal::{ERROR, SUCCESS, WARNING, eprint, pluralize, print};
 
 /// Check the clusters and print every finding
 #[derive(Args)]
@@ -50,13 +50,13 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let is_sound = !arguments.rustc || rustc(workspace, arguments.message_format)?;
+    let is_valid = !arguments.rustc || run_cargo_check(workspace, arguments.message_format)?;
     let named = clusters(workspace, arguments.cluster.as_deref())?;
     // Some rules compare a cluster with the others.
     let clusters = clusters(workspace, None)?;
     let mut validated = check_and_compile_in(workspace, &clusters);
     validated.retain(|(cluster, ..)| named.iter().any(|one| one.name.value == cluster.name.value));
-    let mut found = found(&validated);
+    let mut found = format_findings(&validated);
     let compiled: Vec<&Compiled> = validated
         .iter()
         .filter_map(|(.., one)| one.as_ref())
@@ -68,7 +68,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     }
     let warnings = found.warnings();
     if arguments.accepted {
-        found.extend(compiled.iter().flat_map(|one| accepted(one)));
+        found.extend(compiled.iter().flat_map(|one| accepted_warnings(one)));
     }
     let mut of_secrets = Vec::new();
     for one in &compiled {
@@ -79,16 +79,16 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     }
     match arguments.message_format {
         Format::Human => {
-            workspace.draw(&found);
+            workspace.print_findings(&found);
             for (cluster, report, _) in &validated {
                 eprint(&summary(cluster, report).unwrap_or_default());
             }
             for (cluster, _, compiled) in &validated {
                 let compiled = compiled.as_ref().filter(|_| !cluster.development);
-                eprint(&compiled.map_or_default(unreachable));
+                eprint(&compiled.map_or_default(unused_store_notes));
             }
             if found.is_empty() && of_secrets.is_empty() {
-                let checked = count(validated.len(), "cluster");
+                let checked = pluralize(validated.len(), "cluster");
                 print(&format!(
                     "{SUCCESS}fine:{SUCCESS:#} {checked}, no findings\n"
                 ))?;
@@ -120,17 +120,17 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         eprint(&format!(
             "{ERROR}error:{ERROR:#} --deny-warnings refuses {}; follow the help of each, \
              or accept it with `.accept(\"CODE\", \"the reason\")`\n",
-            count(warnings, "warning")
+            pluralize(warnings, "warning")
         ));
     }
     let is_refused = validated.iter().any(|(_, report, _)| report.has_errors());
     Ok(Verdict::ok_if(
-        is_sound && !is_refused && !is_denied && of_secrets.is_empty(),
+        is_valid && !is_refused && !is_denied && of_secrets.is_empty(),
     ))
 }
 
 /// A note on each store without a client. It is no warning, because a store may come before its application.
-fn unreachable(compiled: &Compiled) -> String {
+fn unused_store_notes(compiled: &Compiled) -> String {
     let plan = compiled.plans.values().next();
     let stores = plan.iter().flat_map(|plan| &plan.unreachable_stores);
     let notes = stores.map(|UnreachableStore { store, entry_point, .. }| {
@@ -144,7 +144,7 @@ fn unreachable(compiled: &Compiled) -> String {
 }
 
 /// The warnings that a cluster accepts, each with the reason and the line that gives it.
-fn accepted(compiled: &Compiled) -> impl Iterator<Item = Diagnostic> {
+fn accepted_warnings(compiled: &Compiled) -> impl Iterator<Item = Diagnostic> {
     compiled.accepted.iter().flat_map(|acceptance| {
         let Accepted { reason, origin, .. } = &acceptance.accepted;
         let message = format!("accepted: {reason}");
@@ -154,12 +154,15 @@ fn accepted(compiled: &Compiled) -> impl Iterator<Item = Diagnostic> {
 }
 
 /// Runs `cargo check`, which prints the findings of rustc itself. Returns whether there are no errors.
-fn rustc(workspace: &Workspace, format: Format) -> Result<bool, Failure> {
+fn run_cargo_check(workspace: &Workspace, format: Format) -> Result<bool, Failure> {
     let mut cargo = workspace.cargo();
     cargo.args(["check", "--quiet", "--workspace", "--all-targets"]);
     if format == Format::Json {
         cargo.arg("--message-format=json");
     }
-    let status = cargo.stdin(Stdio::null()).status().map_err(no_cargo)?;
+    let status = cargo
+        .stdin(Stdio::null())
+        .status()
+        .map_err(cargo_missing_error)?;
     Ok(status.success())
 }

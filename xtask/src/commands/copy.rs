@@ -3,7 +3,7 @@
 use camino::{Utf8Path, Utf8PathBuf};
 use clap::{ArgGroup, Args};
 use fs_err as fs;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 use crate::operations::members::{ClusterTarget, RunningCluster};
 use crate::operations::procedure::{Approval, Request, Run};
@@ -75,11 +75,11 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     };
     let sending = request("copy-out", &source).options("without-rows", &arguments.without_rows);
     let mut receiving = request("copy-in", &destination).option("scrub", scrub.as_deref());
-    receiving.typed = arguments.typed();
+    receiving.command_line = arguments.command_line();
     let sender = Run::new(workspace, &source, &sending)?;
     let mut run = Run::new(workspace, &destination, &receiving)?;
-    (run.source, run.name) = (Some(&sender), &arguments.destination);
-    run.carry_out(&arguments.approval)
+    (run.source, run.confirmation_name) = (Some(&sender), &arguments.destination);
+    run.execute(&arguments.approval)
 }
 
 impl Arguments {
@@ -109,7 +109,7 @@ impl Arguments {
         })
     }
 
-    fn typed(&self) -> String {
+    fn command_line(&self) -> String {
         let mut args = vec![
             "cargo",
             "xtask",
@@ -138,7 +138,7 @@ impl Arguments {
             self.overwrite_production
                 .then_some("--overwrite-production"),
         );
-        quoted(&args)
+        shell_line(&args)
     }
 }
 

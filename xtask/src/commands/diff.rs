@@ -8,7 +8,7 @@ use lurus_spec::Compiled;
 use crate::changes::danger::Consents;
 use crate::changes::dedup::{self, Edit};
 use crate::changes::report::{MAX_COMMENT_BYTES, Report};
-use crate::changes::{fits, renamed, sealed};
+use crate::changes::{fits_screen, renamed, sealed};
 use crate::repo::commit::Commit;
 use crate::repo::description::{self, Warnings};
 use crate::repo::sync::{Baseline, FileDiff};
@@ -17,7 +17,7 @@ use crate::safety::user_impact;
 use crate::secrets;
 use crate::system::format::Format;
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::terminal::{ERROR, HEADING, SUCCESS, WARNING, count, eprint, print};
+use crate::system::terminal::{ERROR, HEADING, SUCCESS, WARNING, eprint, pluralize, print};
 
 /// Show what gen would change, and what that costs the running clusters
 #[derive(Args)]
@@ -81,25 +81,25 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let mut before = match &commit {
         Some(commit) => {
             let files = commit.files()?;
-            if let Some(caution) = commit.caution(&files)? {
+            if let Some(caution) = commit.warning(&files)? {
                 eprint(&format!("{WARNING}warning:{WARNING:#} {caution}\n"));
             }
-            Baseline::committed(files)
+            Baseline::from_commit(files)
         }
         None => Baseline::in_directory(&tree, &workspace.generated)?,
     };
-    let renamed = renamed::follow(&mut before, &description);
-    let comparison = before.compared(&tree, &description.scope)?;
-    let folder = workspace.secrets();
+    let renamed = renamed::apply_renames(&mut before, &description);
+    let comparison = before.compare_with_diffs(&tree, &description.scope)?;
+    let folder = workspace.secrets_dir();
     let names: Vec<&str> = description
         .compiled
         .iter()
-        .map(Compiled::known_as)
+        .map(Compiled::deployed_name)
         .collect();
     let only = arguments.cluster.as_ref().map(|_| &names[..]);
     let sealed = revision.map(|base| sealed::changes(&folder, base, only));
     let sealed = sealed.transpose()?.unwrap_or_default();
-    let consents = Consents::since(workspace, commit.as_ref())?;
+    let consents = Consents::given_since(workspace, commit.as_ref())?;
     let mut report = Report::of(
         &description,
         &tree,
@@ -169,13 +169,13 @@ fn for_terminal(
     if arguments.summary || diffs.is_empty() {
         return text;
     }
-    let files: String = diffs.iter().map(|diff| paint(&diff.unified)).collect();
+    let files: String = diffs.iter().map(|diff| colorize(&diff.unified)).collect();
     let full = format!("{files}\n{text}");
-    if arguments.full || fits(&full) {
+    if arguments.full || fits_screen(&full) {
         return full;
     }
-    let files = count(diffs.len(), "changed file");
-    match fits(&text) {
+    let files = pluralize(diffs.len(), "changed file");
+    match fits_screen(&text) {
         true => {
             format!("{text}{files}: `--distinct` shows each change once, `--full` every line\n")
         }
@@ -186,19 +186,19 @@ fn for_terminal(
     }
 }
 
-fn paint(unified: &str) -> String {
-    const AT: Style = AnsiColor::Cyan.on_default();
-    const ADDED: Style = AnsiColor::Green.on_default();
-    const REMOVED: Style = AnsiColor::Red.on_default();
+fn colorize(unified: &str) -> String {
+    const HUNK_STYLE: Style = AnsiColor::Cyan.on_default();
+    const ADDED_STYLE: Style = AnsiColor::Green.on_default();
+    const REMOVED_STYLE: Style = AnsiColor::Red.on_default();
     let mut is_header = true;
     let mut out = String::new();
     for line in unified.lines() {
         is_header &= !line.starts_with("@@");
         let style = match line.as_bytes().first() {
             _ if is_header => HEADING,
-            Some(b'@') => AT,
-            Some(b'+') => ADDED,
-            Some(b'-') => REMOVED,
+            Some(b'@') => HUNK_STYLE,
+            Some(b'+') => ADDED_STYLE,
+            Some(b'-') => REMOVED_STYLE,
             Some(_) | None => Style::new(),
         };
         out += &format!("{style}{line}{style:#}\n");
@@ -212,8 +212,8 @@ mod tests {
 
     #[test]
     fn only_the_head_of_a_diff_is_a_heading() {
-        let painted = paint("--- a/x\n+++ b/x\n@@ -1 +1 @@\n--- gone\n+++ new\n same\n");
-        let styles: Vec<bool> = painted
+        let colorized = colorize("--- a/x\n+++ b/x\n@@ -1 +1 @@\n--- gone\n+++ new\n same\n");
+        let styles: Vec<bool> = colorized
             .lines()
             .map(|line| line.starts_with(&HEADING.to_string()))
             .collect();

@@ -89,8 +89,8 @@ pub(crate) fn run(
     let is_local = |compiled: &Compiled| compiled.plans.contains_key(Local.name());
     // A run that skipped every cluster would pass without a test.
     let may_skip = description.compiled.iter().any(is_local);
-    let here = description.compiled.iter();
-    for compiled in here.filter(|_| arguments.hosts.is_none()) {
+    let local_clusters = description.compiled.iter();
+    for compiled in local_clusters.filter(|_| arguments.hosts.is_none()) {
         let name = compiled.name.as_str();
         if may_skip && !is_local(compiled) {
             eprint(&format!("skipped: {name} is not described for local\n"));
@@ -103,7 +103,7 @@ pub(crate) fn run(
             )));
         }
         if !tools.is_empty() {
-            arp_table::warn(files.started().count());
+            arp_table::warn(files.started_services().count());
             if ports::offset(
                 &workspace.generated.join(name),
                 &compiled.plans[Local.name()],
@@ -116,7 +116,7 @@ pub(crate) fn run(
         }
     }
     let Some(tool) = tools.first() else {
-        return Err(cargo::include(workspace));
+        return Err(cargo::reexec_with_feature(workspace));
     };
     let passed = tool.0(&Files(workspace.clone()), arguments);
     passed.map(Verdict::ok_if).map_err(|Refusal(why)| why)

@@ -8,10 +8,10 @@ use lurus_spec::plan::{Member, Text, Workload};
 use lurus_spec::targets::Access;
 
 use crate::backend::answer::Answer;
-use crate::operations::members::{ClusterTarget, RunningCluster, choose, named};
+use crate::operations::members::{ClusterTarget, RunningCluster, choose_member, members_named};
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::remote::{each, process};
+use crate::system::remote::{parallel_map, process};
 
 /// Run a command in a member, or open its console
 #[derive(Args)]
@@ -74,23 +74,23 @@ pub(crate) fn queries(workspace: &Workspace, arguments: &Queries) -> Result<Verd
     let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let command = |group: &Workload| group.internal.queries.clone();
     let name = arguments.name.as_deref();
-    let (name, args) = declared(&cluster, "queries to show", name, command)?;
-    enter(&cluster, choose(&cluster, name)?.1, &args)
+    let (name, args) = declared_command(&cluster, "queries to show", name, command)?;
+    exec_command(&cluster, choose_member(&cluster, name)?.1, &args)
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Exec) -> Result<Verdict, Failure> {
     let cluster = RunningCluster::open(workspace, &arguments.place)?;
-    let (group, member) = choose(&cluster, &arguments.name)?;
+    let (group, member) = choose_member(&cluster, &arguments.name)?;
     let args = match (&group.console, arguments.command.is_empty()) {
         (_, false) => literal(&arguments.command),
         (Some(console), true) => console.command.clone(),
         (None, true) => vec![Text::literal("sh")],
     };
-    enter(&cluster, member, &args)
+    exec_command(&cluster, member, &args)
 }
 
 /// Opens the console that products declare with this program.
-pub(crate) fn client(
+pub(crate) fn open_console(
     workspace: &Workspace,
     program: &str,
     arguments: &Client,
@@ -100,30 +100,35 @@ pub(crate) fn client(
         let command = &group.console.as_ref()?.command;
         (command.first()?.tokens() == program).then(|| command.clone())
     };
-    let (name, mut words) = declared(&cluster, program, arguments.name.as_deref(), command)?;
+    let (name, mut words) =
+        declared_command(&cluster, program, arguments.name.as_deref(), command)?;
     words.extend(literal(&arguments.arguments));
     if !arguments.past {
-        return enter(&cluster, choose(&cluster, name)?.1, &words);
+        return exec_command(&cluster, choose_member(&cluster, name)?.1, &words);
     }
-    let (member, past) = with_past_server(&cluster, name)?;
-    enter(&cluster, member, &[past.enter.clone(), words].concat())
+    let (member, past) = member_with_recovered_server(&cluster, name)?;
+    exec_command(
+        &cluster,
+        member,
+        &[past.client_wrapper.clone(), words].concat(),
+    )
 }
 
 /// Of the members with this name, the one that has a recovered server.
-fn with_past_server<'c>(
+fn member_with_recovered_server<'c>(
     cluster: &'c RunningCluster,
     name: &str,
 ) -> Result<(&'c Member, &'c RecoveryServer), Failure> {
     let (plan, shell) = (&cluster.plan, cluster.deploy_shell());
-    let members = named(plan, name)?;
-    let past = members[0].0.internal.past_server.as_ref().ok_or_else(|| {
+    let members = members_named(plan, name)?;
+    let past = members[0].0.internal.recovery_server.as_ref().ok_or_else(|| {
         Failure::Usage(format!(
             "{name} cannot have a recovered server: it has no backups, or is restored only as a whole"
         ))
     })?;
-    let answers = each(&members, |(_, member)| {
+    let answers = parallel_map(&members, |(_, member)| {
         let line = cluster
-            .on
+            .target
             .target()
             .query_command(plan, member, &past.presence_check);
         line.map_or(Answer::No, |line| Answer::from_probe(&shell, &line))
@@ -139,12 +144,12 @@ fn with_past_server<'c>(
     Err(Failure::Machine(format!(
         "no running member of {name} has a recovered server: start one with `cargo xtask restore {} {name} --on {} --past --to TIME`{silent}",
         plan.folder,
-        cluster.on.name()
+        cluster.target.name()
     )))
 }
 
 /// A command that products declare, with the given name or that of the only component that has it.
-fn declared<'c>(
+fn declared_command<'c>(
     cluster: &'c RunningCluster,
     program: &str,
     name: Option<&'c str>,
@@ -165,7 +170,7 @@ fn declared<'c>(
         (None, [only]) => *only,
         (None, _) => return Err(refuse(format!("several components have {program}"))),
     };
-    let (group, _) = named(&cluster.plan, name)?[0];
+    let (group, _) = members_named(&cluster.plan, name)?[0];
     let args = command(group).ok_or_else(|| refuse(format!("{name} has no {program}")))?;
     Ok((name, args))
 }
@@ -175,13 +180,20 @@ fn literal(args: &[String]) -> Vec<Text> {
 }
 
 /// Replaces this process with the command, so that signals and the exit code are its own.
-fn enter(cluster: &RunningCluster, member: &Member, args: &[Text]) -> Result<Verdict, Failure> {
+fn exec_command(
+    cluster: &RunningCluster,
+    member: &Member,
+    args: &[Text],
+) -> Result<Verdict, Failure> {
     let terminal = io::stdin().is_terminal() && io::stdout().is_terminal();
     let access = Access::Exec {
         argv: args,
         terminal,
     };
-    let line = cluster.on.target().access(&cluster.plan, member, access);
+    let line = cluster
+        .target
+        .target()
+        .access(&cluster.plan, member, access);
     let line = line.ok_or_else(|| Failure::Usage(format!("{} runs no commands", member.name)))?;
     Err(process::exec(cluster.shell(&line)).into())
 }

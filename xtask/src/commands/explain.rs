@@ -14,7 +14,7 @@ use lurus_spec::plan::{Cost, Member, Plan, Workload};
 use lurus_spec::report::nearest;
 use serde_json::json;
 
-use crate::changes::key_costs::of_key;
+use crate::changes::key_costs::key_cost;
 use crate::repo::description::{self, Warnings, rules};
 use crate::repo::workspace::Workspace;
 use crate::system::format::{Format, json_lines};
@@ -46,11 +46,11 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         None => list(workspace, arguments.message_format),
         Some(what) if what == "failover" => failover(workspace)?,
         // A rule's code contains neither character, and every generated file contains at least one of them.
-        Some(what) if what.contains(['/', '.']) => file(workspace, what)?,
-        Some(code) => rule(workspace, code)?,
+        Some(what) if what.contains(['/', '.']) => explain_file(workspace, what)?,
+        Some(code) => explain_rule(workspace, code)?,
     };
     print(&text)?;
-    Ok(Verdict::Fine)
+    Ok(Verdict::Success)
 }
 
 fn list(workspace: &Workspace, format: Format) -> String {
@@ -86,7 +86,7 @@ fn failover(workspace: &Workspace) -> Result<String, Failure> {
     Ok(out + &wrap(NEVER_COUNTED, "", WIDTH))
 }
 
-fn rule(workspace: &Workspace, code: &str) -> Result<String, Failure> {
+fn explain_rule(workspace: &Workspace, code: &str) -> Result<String, Failure> {
     let rules = rules(workspace);
     let mut known = rules.iter();
     let Some(rule) = known.find(|rule| rule.code.eq_ignore_ascii_case(code)) else {
@@ -111,7 +111,7 @@ struct FileLocation {
     line: Option<usize>,
 }
 
-fn file(workspace: &Workspace, what: &str) -> Result<String, Failure> {
+fn explain_file(workspace: &Workspace, what: &str) -> Result<String, Failure> {
     let place = resolve_path(workspace, what)?;
     let mut parts = place.path.as_str().split('/');
     let cluster = parts.next().unwrap_or_default();
@@ -210,10 +210,10 @@ fn readers(
     }
     let key = place.line.and_then(|number| key_at(&file.text, number));
     let key = key.as_deref();
-    let dearer = key.and_then(|key| of_key(key, &file.impact.keys));
-    let cost = dearer.unwrap_or(&file.impact.cost);
+    let key_specific_cost = key.and_then(|key| key_cost(key, &file.impact.keys));
+    let cost = key_specific_cost.unwrap_or(&file.impact.cost);
     let mut out = format!("changing it costs: {cost}\n");
-    let within = key.and_then(|key| text_at(key, &file.impact.texts));
+    let within = key.and_then(|key| text_at(key, &file.impact.embedded_files));
     if let Some((name, more)) = within.filter(|(_, more)| *more > cost) {
         out += &format!("  in addition, for {name}, its component requires: {more}\n");
     }
@@ -232,7 +232,10 @@ fn readers(
     }
     let names: BTreeSet<_> = members.iter().map(|(workload, _)| &workload.name).collect();
     for workload in names.into_iter().filter_map(|name| plan.workload(name)) {
-        out += &derivation(&workload.internal.derived, line.unwrap_or(&file.text));
+        out += &derivation(
+            &workload.internal.derived_values,
+            line.unwrap_or(&file.text),
+        );
     }
     let components = members.iter().map(|(workload, _)| &workload.component);
     for name in components.collect::<BTreeSet<_>>() {
@@ -330,12 +333,12 @@ fn text_at<'k>(key: &str, texts: &'k BTreeMap<String, TextImpact>) -> Option<(&'
     let inside = key.strip_prefix("data.")?;
     texts.iter().find_map(|(name, text)| {
         let rest = inside.strip_prefix(name.as_str())?;
-        let own = match rest.strip_prefix('.') {
-            Some(rest) => of_key(rest, &text.keys),
+        let specific_cost = match rest.strip_prefix('.') {
+            Some(rest) => key_cost(rest, &text.keys),
             None if rest.is_empty() => None,
             None => return None,
         };
-        Some((text.name.as_str(), own.unwrap_or(&text.cost)))
+        Some((text.name.as_str(), specific_cost.unwrap_or(&text.cost)))
     })
 }
 
@@ -378,7 +381,7 @@ mod tests {
             .workload(&"pg".parse().unwrap())
             .unwrap()
             .internal
-            .derived;
+            .derived_values;
         assert_eq!(
             derivation(all, "    max_wal_size: \"8192MB\""),
             "derived:\n  max_wal_size = 8192MB: 1/5 of the disk, from 256MiB to 32GiB\n  \

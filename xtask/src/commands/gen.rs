@@ -11,15 +11,15 @@ use lurus_spec::file_tree::{FileTree, TreePath};
 use lurus_spec::report::nearest;
 
 use crate::changes::danger::{
-    ClusterDangers, Consents, DangerKey, allow, endangered, is_undeployed,
+    ClusterDangers, Consents, DangerKey, allow_command, dangers_by_cluster, is_undeployed,
 };
-use crate::changes::renamed::{Renamed, follow};
+use crate::changes::renamed::{Renamed, apply_renames};
 use crate::repo::description::{self, Description, Warnings};
 use crate::repo::sync::{Baseline, Changes, Lock, Mode, Outcome, make_mounts_readable, sync};
 use crate::repo::workspace::Workspace;
 use crate::secrets::Scope;
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::terminal::{ERROR, SUCCESS, WARNING, count, eprint, print};
+use crate::system::terminal::{ERROR, SUCCESS, WARNING, eprint, pluralize, print};
 
 /// Compile the clusters and write their files, all or nothing
 #[derive(Args)]
@@ -65,7 +65,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let description = description::compiled(workspace, cluster, Warnings::Shown);
     let description = description.map_err(|failure| match (failure, cluster) {
         (Failure::Usage(text), Some(name)) if workspace.generated.join(name).is_dir() => {
-            let hint = format!("to delete its generated files, run `{}`", allow([name]));
+            let hint = format!(
+                "to delete its generated files, run `{}`",
+                allow_command([name])
+            );
             Failure::Usage(format!("{text}; {hint}"))
         }
         (failure, _) => failure,
@@ -78,14 +81,14 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let check = arguments.check;
     let (known, renamed) = match check {
         true => (WriteEffect::Safe(Vec::new()), Vec::new()),
-        false => foresee(workspace, &description, &tree, allowed)?,
+        false => predict_write_effect(workspace, &description, &tree, allowed)?,
     };
     let mode = if check { Mode::Check } else { Mode::Write };
     let mut endangered = Vec::new();
     let outcome = match known {
-        WriteEffect::Fresh => {
+        WriteEffect::Unchanged => {
             make_mounts_readable(&workspace.generated)?;
-            Outcome::Fresh
+            Outcome::UpToDate
         }
         WriteEffect::Danger(dangers) => {
             let clusters = dangers.iter().map(|danger| danger.cluster.as_str());
@@ -94,9 +97,12 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             let generated = workspace.display_path(&workspace.generated);
             let mut text = format!("{ERROR}refused:{ERROR:#} {generated} was not changed");
             if clusters.len() > 1 {
-                text += &format!("; to allow all these changes:\n  {}", allow(clusters));
+                text += &format!(
+                    "; to allow all these changes:\n  {}",
+                    allow_command(clusters)
+                );
             }
-            workspace.draw(
+            workspace.print_findings(
                 &dangers
                     .into_iter()
                     .flat_map(|danger| danger.findings)
@@ -112,31 +118,34 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     };
     let mut consent = String::new();
     if !check {
-        consent += &allow::withdraw(workspace, &description, &consents)?;
-        consent += &allow::record(workspace, arguments, &endangered, of_changes.as_deref())?;
+        consent += &allow::withdraw_consent(workspace, &description, &consents)?;
+        consent +=
+            &allow::record_consent(workspace, arguments, &endangered, of_changes.as_deref())?;
     }
     for renamed in renamed.iter().filter(|renamed| renamed.keeps_name) {
-        let (from, to, known_as) = (&renamed.from, &renamed.to, &renamed.known_as);
+        let (from, to, deployed_name) = (&renamed.from, &renamed.to, &renamed.deployed_name);
         let moved = Lock::exclusive(&workspace.generated)?.move_user_files(from, to)?;
         let moved: Vec<String> = moved.iter().map(ToString::to_string).collect();
         print(&format!(
-            "{}{SUCCESS}{from} is now called {to}:{SUCCESS:#} its machines still call it {known_as}\n",
+            "{}{SUCCESS}{from} is now called {to}:{SUCCESS:#} its machines still call it {deployed_name}\n",
             section("moved", SUCCESS, &moved)
         ))?;
     }
-    let clusters = count(description.compiled.len(), "cluster");
-    let of = format!("{} of {clusters}", count(tree.len(), "file"));
+    let clusters = pluralize(description.compiled.len(), "cluster");
+    let of = format!("{} of {clusters}", pluralize(tree.len(), "file"));
     let folder = workspace.display_path(&workspace.generated);
-    let took = start.elapsed().as_secs_f64();
+    let elapsed_seconds = start.elapsed().as_secs_f64();
     let is_stale = matches!(outcome, Outcome::Stale(_));
     print(&match outcome {
-        Outcome::Fresh => format!("{SUCCESS}fresh:{SUCCESS:#} {of} in {folder}, {took:.2} s\n"),
+        Outcome::UpToDate => {
+            format!("{SUCCESS}fresh:{SUCCESS:#} {of} in {folder}, {elapsed_seconds:.2} s\n")
+        }
         Outcome::Written(changes) => {
             // Files of no cluster, such as `.gitattributes`, are not in the total either.
             let written = changes.stale.iter().chain(&changes.missing);
             let written = written.filter(|path| tree.get(path).is_some()).count();
             format!(
-                "{}{SUCCESS}written:{SUCCESS:#} {written} and {} removed, of {of} in {folder}, {took:.2} s\n",
+                "{}{SUCCESS}written:{SUCCESS:#} {written} and {} removed, of {of} in {folder}, {elapsed_seconds:.2} s\n",
                 list(&changes, ["changed", "new", "removed"], "and replaced"),
                 changes.stray.len(),
             )
@@ -150,8 +159,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                     ["stale", "missing", "stray"],
                     "and `gen` would replace it"
                 ),
-                named(&changes.stale).len(),
-                named(&changes.missing).len(),
+                path_names(&changes.stale).len(),
+                path_names(&changes.missing).len(),
                 changes.stray.len(),
             )
         }
@@ -163,7 +172,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
 /// What writing the files would do.
 enum WriteEffect {
     /// Nothing would change.
-    Fresh,
+    Unchanged,
     /// All data would be kept, except that of these clusters, which are allowed.
     Safe(Vec<ClusterDangers>),
     /// Data of these clusters would be in danger.
@@ -172,7 +181,7 @@ enum WriteEffect {
 
 /// Finds out what writing the files would do to data, and which clusters were renamed. Dangers to the data of `allowed`
 /// clusters are not refused; an empty list allows all clusters. Earlier consents do not count: they were given for other data.
-fn foresee(
+fn predict_write_effect(
     workspace: &Workspace,
     description: &Description,
     tree: &FileTree,
@@ -184,7 +193,7 @@ fn foresee(
     let known: BTreeSet<String> = before
         .clusters()
         .into_iter()
-        .chain(description.named.keys().map(String::as_str))
+        .chain(description.all_clusters.keys().map(String::as_str))
         .map(str::to_owned)
         .collect();
     if let Some(unknown) = allowed.iter().find(|name| !known.contains(*name)) {
@@ -199,22 +208,22 @@ fn foresee(
             "--allow-danger={unknown}: spec/ and the generated files have no cluster of this name; {hint}"
         )));
     }
-    let renamed = follow(&mut before, description);
-    let comparison = before.compared(tree, &description.scope)?;
+    let renamed = apply_renames(&mut before, description);
+    let comparison = before.compare_with_diffs(tree, &description.scope)?;
     if comparison.changes.is_empty() && renamed.is_empty() {
-        return Ok((WriteEffect::Fresh, renamed));
+        return Ok((WriteEffect::Unchanged, renamed));
     }
     // Files that are in the way are reported when the new files are written.
     if !comparison.changes.conflicts.is_empty() {
         return Ok((WriteEffect::Safe(Vec::new()), renamed));
     }
-    let all = endangered(description, tree, &comparison, &renamed).into_iter();
+    let all = dangers_by_cluster(description, tree, &comparison, &renamed).into_iter();
     let (allowed, mut dangers): (Vec<_>, Vec<_>) =
         all.partition(|danger| of_all || allowed.contains(&danger.cluster));
     for danger in dangers.extract_if(.., |danger| is_undeployed(workspace, &danger.cluster)) {
         let cluster = danger.cluster;
         if Scope::Local
-            .store(&workspace.generated.join(&cluster))
+            .store_path(&workspace.generated.join(&cluster))
             .exists()
         {
             eprint(&format!(
@@ -240,14 +249,14 @@ fn list(changes: &Changes, [stale, missing, stray]: [&str; 3], policy: &str) -> 
     let in_the_way = changes.conflicts.iter();
     let in_the_way = in_the_way.map(|path| path.display().to_string()).collect();
     [
-        (stale, WARNING, named(&changes.stale)),
-        (missing, SUCCESS, named(&changes.missing)),
-        (stray, ERROR, named(&changes.stray)),
-        (&edited, WARNING, named(&changes.edited)),
+        (stale, WARNING, path_names(&changes.stale)),
+        (missing, SUCCESS, path_names(&changes.missing)),
+        (stray, ERROR, path_names(&changes.stray)),
+        (&edited, WARNING, path_names(&changes.edited)),
         (
             "edited by hand, so kept",
             WARNING,
-            named(&changes.preserved),
+            path_names(&changes.preserved),
         ),
         ("in the way; move or delete it", ERROR, in_the_way),
     ]
@@ -257,11 +266,11 @@ fn list(changes: &Changes, [stale, missing, stray]: [&str; 3], policy: &str) -> 
 }
 
 /// The paths as text. The manifest only repeats the other files, so it is listed only if it is alone.
-fn named(paths: &BTreeSet<TreePath>) -> Vec<String> {
+fn path_names(paths: &BTreeSet<TreePath>) -> Vec<String> {
     paths
         .iter()
         .map(ToString::to_string)
-        .filter(|path| path != crate::repo::manifest::NAME || paths.len() == 1)
+        .filter(|path| path != crate::repo::manifest::FILE_NAME || paths.len() == 1)
         .collect()
 }
 

@@ -12,7 +12,7 @@ use lurus_spec::runbook::topology::topology_svg;
 use crate::repo::description::{self, Warnings};
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::terminal::{count, print};
+use crate::system::terminal::{pluralize, print};
 
 /// Draw which components connect to each other, as Mermaid text
 #[derive(Args)]
@@ -44,7 +44,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             }
         }
     }
-    Ok(Verdict::Fine)
+    Ok(Verdict::Success)
 }
 
 /// A box for each component with its workloads in it, and an arrow for each pair of workloads that connect.
@@ -56,8 +56,8 @@ fn mermaid(cluster: &Cluster, plan: &Plan) -> String {
         .collect();
     let mut components: BTreeMap<&Name, Vec<&Workload>> = BTreeMap::new();
     for workload in &plan.workloads {
-        let own = components.entry(&workload.component);
-        own.or_default().push(workload);
+        let component_entry = components.entry(&workload.component);
+        component_entry.or_default().push(workload);
     }
     let mut out = "flowchart LR\n".to_owned();
     for (component, workloads) in &components {
@@ -69,7 +69,7 @@ fn mermaid(cluster: &Cluster, plan: &Plan) -> String {
         out += &format!("  subgraph {}[\"{title}\"]\n", id("c", component));
         for workload in workloads {
             let (id, members) = (id("w", &workload.name), workload.members.len());
-            let text = format!("{}<br/>{}", workload.name, count(members, "member"));
+            let text = format!("{}<br/>{}", workload.name, pluralize(members, "member"));
             out += &match workload.kind {
                 Kind::Service => format!("    {id}[\"{text}\"]\n"),
                 Kind::Task { .. } | Kind::Scheduled(_) => format!("    {id}([\"{text}\"])\n"),

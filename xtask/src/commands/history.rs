@@ -34,14 +34,14 @@ pub(crate) struct Arguments {
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let cluster = RunningCluster::open(workspace, &arguments.place)?;
-    if cluster.on == On::Local {
+    if cluster.target == On::Local {
         let why = "only hosts keep a history: leave out `--on local`";
         return Err(Failure::Usage(why.to_owned()));
     }
     let (plan, limit) = (&cluster.plan, arguments.limit);
     let hosts: BTreeSet<&str> = plan.members().map(|(_, one)| one.host.as_str()).collect();
-    let answers = History::ask(plan, &cluster.deploy_shell(), &Vec::from_iter(hosts), limit);
-    let entries = merged(answers.iter().flatten());
+    let answers = History::fetch(plan, &cluster.deploy_shell(), &Vec::from_iter(hosts), limit);
+    let entries = merge_entries(answers.iter().flatten());
     for entry in entries.iter().take(limit) {
         print(&match arguments.message_format {
             Format::Json => serde_json::to_string(entry)? + "\n",
@@ -56,11 +56,11 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     if entries.is_empty() && arguments.message_format == Format::Human {
         print("nothing is recorded yet: the history begins with the next rollout\n")?;
     }
-    Ok(Verdict::Fine)
+    Ok(Verdict::Success)
 }
 
 /// Each entry once, the newest first.
-fn merged<'h>(histories: impl Iterator<Item = &'h History>) -> Vec<&'h Entry> {
+fn merge_entries<'h>(histories: impl Iterator<Item = &'h History>) -> Vec<&'h Entry> {
     let mut entries: Vec<&Entry> = histories
         .flat_map(|history| history.0.iter().rev())
         .collect();

@@ -20,10 +20,10 @@ use crate::backend::docker::{ensure_available, query};
 use crate::repo::description::{self, Warnings};
 use crate::repo::workspace::Workspace;
 use crate::system::format::{Format, json_lines};
-use crate::system::images::{SavedImages, build, file_name, short};
+use crate::system::images::{SavedImages, build, file_name, short_id};
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::remote::each;
-use crate::system::terminal::{ERROR, HEADING, SUCCESS, columns, count, eprint, print};
+use crate::system::remote::parallel_map;
+use crate::system::terminal::{ERROR, HEADING, SUCCESS, align_columns, eprint, pluralize, print};
 
 /// List the images of a cluster with their platforms and sizes, pin their digests, push the built ones, or save them for hosts that cannot reach a registry
 #[derive(Args)]
@@ -50,7 +50,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "FOLDER")]
     save: Option<Utf8PathBuf>,
     /// The platform of the hosts, if it is not that of this machine; one folder can hold several. --push takes several with commas, and defaults to linux/amd64
-    #[arg(long, value_name = "PLATFORM", value_parser = platform)]
+    #[arg(long, value_name = "PLATFORM", value_parser = parse_platform)]
     platform: Option<String>,
     /// The format; `json` prints a line for each image of the list
     #[arg(long, value_name = "FORMAT", value_enum, default_value_t = Format::Human)]
@@ -63,14 +63,15 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let description = description::compiled(workspace, cluster, Warnings::Hidden)?;
     let platforms = arguments.platform.as_deref().unwrap_or("linux/amd64");
     if let Some(to) = &arguments.push {
-        return push::run(workspace, &description.compiled, to, platforms).map(|()| Verdict::Fine);
+        return push::run(workspace, &description.compiled, to, platforms)
+            .map(|()| Verdict::Success);
     }
     if platforms.contains(',') {
         let why = "only --push takes several platforms: repeat the command for each";
         return Err(Failure::Usage(why.to_owned()));
     }
     let Some(cluster) = cluster.filter(|_| !arguments.pin) else {
-        return pin::run(workspace, &description.compiled).map(|()| Verdict::Fine);
+        return pin::run(workspace, &description.compiled).map(|()| Verdict::Success);
     };
     ensure_available()?;
     let platform = match &arguments.platform {
@@ -79,13 +80,16 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             .trim()
             .to_owned(),
     };
-    let images: BTreeMap<String, Option<&str>> =
-        description.compiled.iter().flat_map(needed).collect();
+    let images: BTreeMap<String, Option<&str>> = description
+        .compiled
+        .iter()
+        .flat_map(required_images)
+        .collect();
     if let Some(folder) = &arguments.save {
         return save(workspace, cluster, &images, &platform, folder);
     }
     let names: Vec<(&String, &Option<&str>)> = images.iter().collect();
-    let found = each(&names, |(image, dockerfile)| {
+    let found = parallel_map(&names, |(image, dockerfile)| {
         find_image(image, dockerfile.is_some(), &platform)
     });
     let rows: Vec<(&str, ImageLocation)> = names
@@ -100,12 +104,13 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                 .map(|(image, found)| found.json(image, &platform)),
         ),
     })?;
-    let is_there = |(_, found): &(&str, ImageLocation)| !matches!(found, ImageLocation::Nowhere(_));
-    Ok(Verdict::ok_if(rows.iter().all(is_there)))
+    let is_present =
+        |(_, found): &(&str, ImageLocation)| !matches!(found, ImageLocation::Unavailable(_));
+    Ok(Verdict::ok_if(rows.iter().all(is_present)))
 }
 
 /// Accepts what the engine calls a platform.
-fn platform(text: &str) -> Result<String, String> {
+fn parse_platform(text: &str) -> Result<String, String> {
     match text
         .split(',')
         .all(|one| (1..=2).contains(&one.matches('/').count()))
@@ -118,10 +123,12 @@ fn platform(text: &str) -> Result<String, String> {
 }
 
 /// The images of a cluster on all of its targets, each with its recipe if it is built.
-fn needed(compiled: &Compiled) -> BTreeMap<String, Option<&str>> {
+fn required_images(compiled: &Compiled) -> BTreeMap<String, Option<&str>> {
     let workloads = compiled.plans.values().flat_map(|plan| &plan.workloads);
     let images = workloads.map(|workload| {
-        let dockerfile = workload.to_build().map(|build| build.dockerfile.as_str());
+        let dockerfile = workload
+            .required_build()
+            .map(|build| build.dockerfile.as_str());
         (workload.image.to_string(), dockerfile)
     });
     images.collect()
@@ -135,7 +142,7 @@ enum ImageLocation {
     /// It is not built yet.
     Dockerfile,
     /// The reason why it cannot be had.
-    Nowhere(String),
+    Unavailable(String),
 }
 
 impl ImageLocation {
@@ -144,7 +151,7 @@ impl ImageLocation {
             Self::Local(size) => ("present", Some(size), None),
             Self::Registry(size) => ("to-download", Some(size), None),
             Self::Dockerfile => ("to-build", None, None),
-            Self::Nowhere(why) => ("not-found", None, Some(why)),
+            Self::Unavailable(why) => ("not-found", None, Some(why)),
         };
         json!({"image": image, "platform": platform, "state": state, "bytes": bytes, "error": error})
     }
@@ -159,15 +166,15 @@ fn find_image(image: &str, is_built: bool, platform: &str) -> ImageLocation {
         return ImageLocation::Dockerfile;
     }
     match query(&["manifest", "inspect", "--verbose", image]) {
-        Ok(manifests) => match download(&manifests, platform) {
+        Ok(manifests) => match download_size(&manifests, platform) {
             Some(size) => ImageLocation::Registry(size),
-            None => ImageLocation::Nowhere(format!("its registry has none for {platform}")),
+            None => ImageLocation::Unavailable(format!("its registry has none for {platform}")),
         },
         Err(Failure::Machine(why) | Failure::Usage(why)) => {
             let why = why.lines().last().unwrap_or_default();
-            ImageLocation::Nowhere(why.trim().to_owned())
+            ImageLocation::Unavailable(why.trim().to_owned())
         }
-        Err(Failure::Refused) => ImageLocation::Nowhere(String::new()),
+        Err(Failure::Refused) => ImageLocation::Unavailable(String::new()),
     }
 }
 
@@ -200,7 +207,7 @@ fn inspect(
     let supports_platform = named.is_some();
     let answer = named.or_else(|| ask(&[]))?;
     let mut fields = answer.split_whitespace();
-    if !is_for(fields.next()?, platform) {
+    if !matches_platform(fields.next()?, platform) {
         return None;
     }
     Some(LocalImage {
@@ -211,20 +218,20 @@ fn inspect(
 }
 
 /// Whether a system and a processor are those of a platform, which may also name a variant of the processor.
-fn is_for(own: &str, platform: &str) -> bool {
+fn matches_platform(own: &str, platform: &str) -> bool {
     let rest = platform.strip_prefix(own);
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 /// The size of what is downloaded for a platform, from the manifests of an image.
-fn download(manifests: &str, platform: &str) -> Option<u64> {
+fn download_size(manifests: &str, platform: &str) -> Option<u64> {
     let manifests: Value = serde_json::from_str(manifests).ok()?;
     let all = manifests.as_array().map(Vec::as_slice);
     let all = all.unwrap_or(std::slice::from_ref(&manifests));
     let fits = |manifest: &&Value| {
         let image_platform = &manifest["Descriptor"]["platform"];
         let part = |name: &str| image_platform[name].as_str().unwrap_or_default();
-        is_for(
+        matches_platform(
             &format!("{}/{}", part("os"), part("architecture")),
             platform,
         )
@@ -241,20 +248,20 @@ fn download(manifests: &str, platform: &str) -> Option<u64> {
 fn table(cluster: &str, platform: &str, rows: &[(&str, ImageLocation)]) -> String {
     let mut out = format!(
         "{HEADING}{cluster}{HEADING:#} runs {} for {platform}\n",
-        count(rows.len(), "image")
+        pluralize(rows.len(), "image")
     );
     for (image, found) in rows {
         let (size, note) = match found {
             ImageLocation::Local(size) => (mebibytes(*size), String::new()),
             ImageLocation::Registry(size) => (mebibytes(*size), "  to download".to_owned()),
             ImageLocation::Dockerfile => (String::new(), "  to build".to_owned()),
-            ImageLocation::Nowhere(why) => {
+            ImageLocation::Unavailable(why) => {
                 (String::new(), format!("  {ERROR}not found:{ERROR:#} {why}"))
             }
         };
         out += &format!("  {image}\t{size:>9}{note}\n");
     }
-    columns(&out)
+    align_columns(&out)
 }
 
 fn mebibytes(bytes: u64) -> String {
@@ -317,9 +324,9 @@ fn save(
                 "Docker does not show {image} for {platform}: if it also has the image for this machine, run `docker image rm {image}` and repeat the command, or update to Docker 28.1"
             )));
         };
-        let file = folder.join(file_name(image, short(&found.id), architecture));
+        let file = folder.join(file_name(image, short_id(&found.id), architecture));
         let before = saved_images.get(image, architecture);
-        if let Some(before) = before.filter(|before| before.id == short(&found.id)) {
+        if let Some(before) = before.filter(|before| before.id == short_id(&found.id)) {
             // COMPAT(0.2.0): the name may lack the architecture.
             fs::rename(&before.file, &file)?;
             continue;
@@ -345,9 +352,9 @@ fn save(
     let folder = workspace.display_path(folder);
     print(&format!(
         "{SUCCESS}saved:{SUCCESS:#} {} for {platform} in {folder}; `cargo xtask rollout {cluster} --images {folder}` copies them to the hosts\n",
-        count(images.len(), "image")
+        pluralize(images.len(), "image")
     ))?;
-    Ok(Verdict::Fine)
+    Ok(Verdict::Success)
 }
 
 #[cfg(test)]
@@ -386,17 +393,17 @@ mod tests {
             })
         };
         let both = json!([manifest("amd64", 10), manifest("arm64", 20)]).to_string();
-        assert_eq!(download(&both, "linux/arm64/v8"), Some(21));
-        assert_eq!(download(&both, "linux/arm"), None);
+        assert_eq!(download_size(&both, "linux/arm64/v8"), Some(21));
+        assert_eq!(download_size(&both, "linux/arm"), None);
         let one = manifest("amd64", 10).to_string();
-        assert_eq!(download(&one, "linux/amd64"), Some(11));
+        assert_eq!(download_size(&one, "linux/amd64"), Some(11));
     }
 
     #[test]
     fn an_image_that_cannot_be_had_is_named() {
         let rows = [
             ("a:1", ImageLocation::Local(1 << 20)),
-            ("long:1", ImageLocation::Nowhere("denied".to_owned())),
+            ("long:1", ImageLocation::Unavailable("denied".to_owned())),
         ];
         let text = anstream::adapter::strip_str(&table("shop", "linux/amd64", &rows)).to_string();
         let expected = "shop runs 2 images for linux/amd64\n  a:1         1 MiB\n  long:1             not found: denied\n";

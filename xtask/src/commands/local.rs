@@ -3,7 +3,7 @@
 use clap::Args;
 
 use crate::operations::rollout::local::{self, Options};
-use crate::planner::local::TIMEOUT;
+use crate::planner::local::START_TIMEOUT;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::{Failure, Verdict};
 
@@ -30,7 +30,7 @@ pub(crate) struct Up {
     /// The cluster's name
     cluster: String,
     /// How long to wait for a restarted member, and after all containers are started
-    #[arg(long, value_name = "SECONDS", default_value_t = TIMEOUT)]
+    #[arg(long, value_name = "SECONDS", default_value_t = START_TIMEOUT)]
     timeout: u64,
     /// Rebuild locally built images, after their Dockerfile has changed
     #[arg(long)]
@@ -64,7 +64,7 @@ pub(crate) fn up(workspace: &Workspace, arguments: &Up) -> Result<Verdict, Failu
     let options = Options {
         timeout: arguments.timeout,
         build: arguments.build,
-        at_once: arguments.at_once,
+        recreates_together: arguments.at_once,
         is_dry_run: arguments.plan,
         skips_migrations: arguments.skip_migrations,
     };

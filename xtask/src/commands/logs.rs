@@ -13,11 +13,11 @@ use lurus_spec::plan::{Kind, Member, Text, Workload};
 use lurus_spec::targets::Access;
 use lurus_spec::targets::hosts::journal::journal_tag;
 
-use crate::operations::members::{ClusterTarget, RunningCluster, named};
+use crate::operations::members::{ClusterTarget, RunningCluster, members_named};
 use crate::operations::procedure::time;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::remote::each;
+use crate::system::remote::parallel_map;
 use crate::system::target::On;
 use crate::system::terminal::{WARNING, eprint, print};
 
@@ -45,13 +45,14 @@ pub(crate) struct Arguments {
     #[arg(long, short = 'n', value_name = "COUNT", default_value_t = 50)]
     lines: u32,
     /// All lines from this time on, such as `2h`, "2 days ago" or "14:05 UTC"
-    #[arg(long, value_name = "TIME", conflicts_with = "lines", value_parser = since)]
+    #[arg(long, value_name = "TIME", conflicts_with = "lines", value_parser = parse_since)]
     since: Option<Timestamp>,
 }
 
-fn since(text: &str) -> Result<Timestamp, String> {
+fn parse_since(text: &str) -> Result<Timestamp, String> {
     let now = ZonedDateTime::now();
-    let time = time::past(&format!("{text} ago"), &now).or_else(|_| time::past(text, &now));
+    let time = time::parse_past_time(&format!("{text} ago"), &now)
+        .or_else(|_| time::parse_past_time(text, &now));
     time.map(|(time, _)| time)
 }
 
@@ -60,7 +61,7 @@ struct Log<'a> {
     member: &'a str,
     /// What each of its lines begins with.
     prefix: String,
-    line: String,
+    command: String,
     /// Whether that prints entries of the journal, and not text.
     is_journal: bool,
     /// Whether that runs until its input closes.
@@ -71,7 +72,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let mut members: Vec<(&Workload, &Member)> = Vec::new();
     for name in &arguments.names {
-        for (workload, member) in named(&cluster.plan, name)? {
+        for (workload, member) in members_named(&cluster.plan, name)? {
             if members.iter().all(|(_, known)| *known != member) {
                 members.push((workload, member));
             }
@@ -95,7 +96,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         logs.extend(access_log_of(&cluster, arguments, workload, member, width));
     }
     if arguments.follow {
-        return relay(&cluster, &logs, true).map(Verdict::ok_if);
+        return relay_lines(&cluster, &logs, true).map(Verdict::ok_if);
     }
     if arguments.since.is_none() {
         return dump(&cluster, &logs);
@@ -103,7 +104,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     // One at a time, because each may be larger than this machine's memory.
     let mut unread = Vec::new();
     for log in logs.chunks(1) {
-        unread.extend((!relay(&cluster, log, false)?).then_some(log[0].member));
+        unread.extend((!relay_lines(&cluster, log, false)?).then_some(log[0].member));
     }
     verdict(&cluster, &unread)
 }
@@ -115,7 +116,7 @@ fn log_of<'a>(
     member: &'a Member,
     width: usize,
 ) -> Result<Log<'a>, Failure> {
-    let (plan, on, name) = (&cluster.plan, cluster.on, member.name.as_str());
+    let (plan, on, name) = (&cluster.plan, cluster.target, member.name.as_str());
     let Arguments { since, follow, .. } = *arguments;
     let tag = journal_tag(plan, workload, member).filter(|_| on == On::Hosts);
     let is_journal = tag.is_some() && since.is_some();
@@ -142,7 +143,7 @@ fn log_of<'a>(
     Ok(Log {
         member: name,
         prefix: format!("{name:width$} | "),
-        line: format!("exec 2>&1\n{line}"),
+        command: format!("exec 2>&1\n{line}"),
         is_journal,
         needs_input: false,
     })
@@ -175,11 +176,11 @@ fn access_log_of<'a>(
         argv: &args,
         terminal: false,
     };
-    let line = cluster.on.target().access(plan, member, exec)?;
+    let line = cluster.target.target().access(plan, member, exec)?;
     Some(Log {
         member: name,
         prefix: format!("{name:width$} | "),
-        line: format!("exec 2>&1\n{line} || echo '-- its access log cannot be read now --'"),
+        command: format!("exec 2>&1\n{line} || echo '-- its access log cannot be read now --'"),
         is_journal: false,
         needs_input: arguments.follow,
     })
@@ -187,7 +188,7 @@ fn access_log_of<'a>(
 
 /// Prints the logs, member by member.
 fn dump(cluster: &RunningCluster, logs: &[Log<'_>]) -> Result<Verdict, Failure> {
-    let outputs = each(logs, |log| cluster.shell(&log.line).output());
+    let outputs = parallel_map(logs, |log| cluster.shell(&log.command).output());
     let mut unread = Vec::new();
     for (log, output) in logs.iter().zip(outputs) {
         let output = output?;
@@ -201,11 +202,11 @@ fn dump(cluster: &RunningCluster, logs: &[Log<'_>]) -> Result<Verdict, Failure> 
 
 fn verdict(cluster: &RunningCluster, unread: &[&str]) -> Result<Verdict, Failure> {
     match unread.is_empty() {
-        true => Ok(Verdict::Fine),
+        true => Ok(Verdict::Success),
         false => Err(Failure::Machine(format!(
             "cannot read the log of {}: see its lines above{}",
             unread.join(", "),
-            cluster.on.other_target()
+            cluster.target.other_target_hint()
         ))),
     }
 }
@@ -217,10 +218,10 @@ enum Event {
 }
 
 /// Prints the lines of all logs as they arrive, and returns whether all could be read.
-fn relay(cluster: &RunningCluster, logs: &[Log<'_>], follows: bool) -> Result<bool, Failure> {
+fn relay_lines(cluster: &RunningCluster, logs: &[Log<'_>], follows: bool) -> Result<bool, Failure> {
     let (sender, events) = mpsc::sync_channel(1024);
     for (at, log) in logs.iter().enumerate() {
-        let (mut shell, sender) = (cluster.shell(&log.line), sender.clone());
+        let (mut shell, sender) = (cluster.shell(&log.command), sender.clone());
         shell.stdin(match log.needs_input {
             true => Stdio::piped(),
             false => Stdio::null(),
@@ -233,7 +234,7 @@ fn relay(cluster: &RunningCluster, logs: &[Log<'_>], follows: bool) -> Result<bo
         });
     }
     drop(sender);
-    let mut is_fine = true;
+    let mut is_success = true;
     for (at, event) in events {
         let Log { member, prefix, .. } = &logs[at];
         match event {
@@ -241,16 +242,16 @@ fn relay(cluster: &RunningCluster, logs: &[Log<'_>], follows: bool) -> Result<bo
                 Err(error) if error.kind() == io::ErrorKind::BrokenPipe => break,
                 written => written?,
             },
-            Event::End(succeeded) if !follows => is_fine &= succeeded?,
+            Event::End(succeeded) if !follows => is_success &= succeeded?,
             Event::End(succeeded) => {
-                is_fine &= succeeded?;
+                is_success &= succeeded?;
                 eprint(&format!(
                     "{WARNING}warning:{WARNING:#} the log of {member} has ended: it stopped, was replaced or cannot be reached\n"
                 ));
             }
         }
     }
-    Ok(is_fine)
+    Ok(is_success)
 }
 
 /// Sends the lines that a shell prints, and returns whether it succeeded.

@@ -99,9 +99,9 @@ fn name(text: &str) -> Result<String, &'static str> {
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let cluster = RunningCluster::open(workspace, &arguments.place)?;
-    if cluster.on == On::Local {
+    if cluster.target == On::Local {
         let folder = workspace.generated.join(cluster.plan.folder.as_str());
-        eprint(&ports::note(
+        eprint(&ports::offset_note(
             ports::offset(&folder, &cluster.plan)?,
             "the new connection string",
         ));
@@ -117,7 +117,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         .flag("sql", arguments.sql)
         .flag("trial", arguments.trial)
         .flag("without-source", arguments.without_source);
-    request.noun = format!("`move {}`", step.get_name());
+    request.label = format!("`move {}`", step.get_name());
     for (option, names) in [
         ("without-schema", &arguments.without_schema),
         ("without-extension", &arguments.without_extension),
@@ -127,6 +127,5 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         let lines = (!names.is_empty()).then(|| names.join("\n"));
         request = request.option(option, lines.as_deref());
     }
-    Run::new(workspace, &cluster, &request)?
-        .carry_out(&Approval::new(arguments.plan, arguments.yes))
+    Run::new(workspace, &cluster, &request)?.execute(&Approval::new(arguments.plan, arguments.yes))
 }

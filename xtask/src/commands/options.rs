@@ -76,7 +76,7 @@ const TOPICS: [Topic; 2] = [
 
 impl Topic {
     /// Whether a word asks for it: its own, or the name of one of its types.
-    fn answers(&self, word: &str) -> bool {
+    fn matches_word(&self, word: &str) -> bool {
         let mut types = self.tables.iter().map(|table| table.name);
         self.word == word || types.any(|name| name.eq_ignore_ascii_case(word))
     }
@@ -93,31 +93,31 @@ impl Topic {
 }
 
 /// What precedes the methods of a reference.
-const OF_REFERENCE: &str = "`cluster.add(…)` returns a reference with the following methods. Pass their results to other components, as in `.env(\"NAME\", value)`. `+` joins values and text, `.optional()` marks a value whose endpoint may be down, and `secret!(\"name\")` is a secret of the cluster. `cargo xtask options values` has more.";
+const REFERENCE_INTRO: &str = "`cluster.add(…)` returns a reference with the following methods. Pass their results to other components, as in `.env(\"NAME\", value)`. `+` joins values and text, `.optional()` marks a value whose endpoint may be down, and `secret!(\"name\")` is a secret of the cluster. `cargo xtask options values` has more.";
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let manuals = manuals(workspace);
     if arguments.message_format == Format::Json {
         print(&json_lines(manuals.iter().map(to_json)))?;
-        return Ok(Verdict::Fine);
+        return Ok(Verdict::Success);
     }
     let kind = arguments.component.as_deref();
     let topic = kind
         .filter(|kind| find(&manuals, kind).is_err())
-        .and_then(|word| TOPICS.iter().find(|topic| topic.answers(word)));
+        .and_then(|word| TOPICS.iter().find(|topic| topic.matches_word(word)));
     if let Some(topic) = topic {
         print(&match arguments.format {
             Layout::Text => topic.page(),
             Layout::Markdown => topic.chapter(),
         })?;
-        return Ok(Verdict::Fine);
+        return Ok(Verdict::Success);
     }
     let chosen = kind.map(|kind| find(&manuals, kind)).transpose()?;
     let text = match (arguments.format, chosen) {
         (Layout::Text, None) => list(&manuals),
         (Layout::Text, Some(manual)) => page(manual),
         (Layout::Markdown, None) => {
-            let shared = Shared::by(&manuals);
+            let shared = Shared::from_manuals(&manuals);
             let topics = TOPICS.iter().map(Topic::chapter).chain([shared.chapter()]);
             let chapters = manuals.iter().map(|manual| chapter(manual, &shared));
             Vec::from_iter(topics.chain(chapters)).join("\n")
@@ -125,7 +125,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         (Layout::Markdown, Some(manual)) => chapter(manual, &Shared::default()),
     };
     print(&text)?;
-    Ok(Verdict::Fine)
+    Ok(Verdict::Success)
 }
 
 /// The built-in kinds, then the kinds that only the clusters of `spec/` have.
@@ -191,7 +191,7 @@ fn page(manual: &Manual) -> String {
         "{HEADING}{}{HEADING:#}\n{}\n{SUCCESS}{}{SUCCESS:#}\n",
         manual.kind,
         wrap(manual.doc, "  ", WIDTH),
-        manual.typed_new()
+        manual.constructor_syntax()
     );
     for option in manual.all_options() {
         out += &format!(
@@ -201,7 +201,7 @@ fn page(manual: &Manual) -> String {
             default(manual, option),
             cost(option.cost)
         );
-        if let Some(targets) = idle_on(option) {
+        if let Some(targets) = ineffective_targets(option) {
             out += &format!("    has no effect on: {targets}\n");
         }
     }
@@ -210,7 +210,7 @@ fn page(manual: &Manual) -> String {
     );
     out += &values(manual.values());
     if !reference(manual).is_empty() {
-        out += &format!("\n{}", wrap(OF_REFERENCE, "", WIDTH));
+        out += &format!("\n{}", wrap(REFERENCE_INTRO, "", WIDTH));
     }
     out + &values(reference(manual))
 }
@@ -230,7 +230,7 @@ fn values<'v>(values: impl IntoIterator<Item = &'v ValueDoc>) -> String {
     for value in values {
         out += &format!("\n{HEADING}{}{HEADING:#}\n", value.name);
         for CallDoc { call, doc } in value.calls {
-            let call = typed(call);
+            let call = example_call(call);
             out += &format!("  {SUCCESS}{call}{SUCCESS:#}\n{}", wrap(doc, "    ", WIDTH));
         }
     }
@@ -245,14 +245,14 @@ struct Shared {
 }
 
 impl Shared {
-    fn by(manuals: &[Manual]) -> Self {
+    fn from_manuals(manuals: &[Manual]) -> Self {
         let common = manuals
             .iter()
             .flat_map(|manual| manual.all_options().skip(manual.options.len()));
         Self {
             // Each component has its own default for the memory.
-            options: repeated(common.filter(|option| option.name != "memory")),
-            types: repeated(manuals.iter().flat_map(types)),
+            options: duplicates(common.filter(|option| option.name != "memory")),
+            types: duplicates(manuals.iter().flat_map(types)),
         }
     }
 
@@ -268,7 +268,7 @@ impl Shared {
 }
 
 /// The items that occur more than once.
-fn repeated<T: PartialEq>(items: impl Iterator<Item = T>) -> Vec<T> {
+fn duplicates<T: PartialEq>(items: impl Iterator<Item = T>) -> Vec<T> {
     let (mut seen, mut again) = (Vec::new(), Vec::new());
     for item in items {
         if !seen.contains(&item) {
@@ -294,7 +294,7 @@ fn chapter(manual: &Manual, shared: &Shared) -> String {
     let Manual { kind, doc, .. } = manual;
     let mut out = format!(
         "## {kind}\n\n{doc}\n\n`{}`\n\n{OPTIONS}",
-        manual.typed_new()
+        manual.constructor_syntax()
     );
     for option in manual.all_options() {
         if !shared.options.contains(&option) {
@@ -316,7 +316,7 @@ fn chapter(manual: &Manual, shared: &Shared) -> String {
 }
 
 fn row(option: &OptionDoc, default: &str) -> String {
-    let idle = idle_on(option).map(|targets| format!("It has no effect on {targets}."));
+    let idle = ineffective_targets(option).map(|targets| format!("It has no effect on {targets}."));
     let words = option.doc.split_whitespace().chain(idle.as_deref());
     let cells = [
         format!("`{}`", heading(option)),
@@ -337,7 +337,11 @@ fn tables<'v>(kind: &str, values: impl IntoIterator<Item = &'v ValueDoc>) -> Str
         }
         out += "\n| call | |\n|---|---|\n";
         for CallDoc { call, doc } in value.calls {
-            out += &format!("| `{}` | {} |\n", typed(call), doc.replace('|', "\\|"));
+            out += &format!(
+                "| `{}` | {} |\n",
+                example_call(call),
+                doc.replace('|', "\\|")
+            );
         }
     }
     out
@@ -347,7 +351,7 @@ fn tables<'v>(kind: &str, values: impl IntoIterator<Item = &'v ValueDoc>) -> Str
 fn heading(option: &OptionDoc) -> String {
     match option.is_required() {
         true => option.name.to_owned(),
-        false => option.typed(),
+        false => option.call_syntax(),
     }
 }
 
@@ -374,7 +378,7 @@ const EXAMPLES: [(&str, &str); 17] = [
 
 /// A call of a value as it is typed, with an example for each text: `.encoding("LATIN1")`. Of a name, the example is what it names:
 /// `.reads("database")`, and of a component, the variable that holds it: `.except(&component)`.
-fn typed(call: &str) -> String {
+fn example_call(call: &str) -> String {
     let parts = call.strip_suffix(')').and_then(|call| call.split_once('('));
     let Some((name, arguments)) = parts else {
         return call.to_owned();
@@ -408,7 +412,7 @@ fn default(manual: &Manual, option: &OptionDoc) -> &'static str {
 }
 
 /// The targets on which an option has no effect; `None` if it works on all.
-fn idle_on(option: &OptionDoc) -> Option<String> {
+fn ineffective_targets(option: &OptionDoc) -> Option<String> {
     let ability = option.needs?;
     let lack = TARGETS.iter().filter(|target| !target.has(ability));
     let names: Vec<String> = lack.map(|target| format!("`{}`", target.name())).collect();
@@ -440,7 +444,7 @@ mod tests {
             ("Probe::tcp()", "Probe::tcp()"),
             ("Tool::Wget", "Tool::Wget"),
         ] {
-            assert_eq!(typed(call), shown);
+            assert_eq!(example_call(call), shown);
         }
     }
 }

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use crate::repo::workspace::Workspace;
 use crate::system::format::{Format, json_lines};
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::terminal::{ERROR, HEADING, SUCCESS, WARNING, WIDTH, count, print, wrap};
+use crate::system::terminal::{ERROR, HEADING, SUCCESS, WARNING, WIDTH, pluralize, print, wrap};
 
 /// Show the known bugs of each image's release, the first releases that fix them, and the end of support
 #[derive(Args)]
@@ -27,7 +27,7 @@ The exit code is 1 if a release has a bug that the compiler warns about, or gets
 The data is part of Lurus: a newer release of Lurus knows more.")]
 pub(crate) struct Arguments {
     /// Check the support on this day instead of today
-    #[arg(long, value_name = "YYYY-MM-DD", value_parser = day)]
+    #[arg(long, value_name = "YYYY-MM-DD", value_parser = parse_day)]
     date: Option<String>,
     /// The format; `json` prints a line for each image
     #[arg(long, value_name = "FORMAT", value_enum, default_value_t = Format::Human)]
@@ -58,7 +58,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                     known.text()
                 )
             });
-            let all = count(pins.len(), "image");
+            let all = pluralize(pins.len(), "image");
             let summary = match to_do {
                 0 => format!("\n{SUCCESS}fine:{SUCCESS:#} {all}, none needs a change\n"),
                 _ => format!("\n{WARNING}to change:{WARNING:#} {to_do} of {all}\n"),
@@ -94,18 +94,18 @@ impl<'a> ImageStatus<'a> {
     /// Whether another release should replace it.
     fn needs_change(&self) -> bool {
         self.release.as_ref().is_ok_and(|(program, version)| {
-            program.doubts(version)
+            program.is_implausible(version)
                 || program
                     .line_of(version)
                     .is_some_and(|line| line.has_ended(self.day))
-                || program.faults_of(version).any(|fault| fault.warned)
+                || program.bugs_of(version).any(|fault| fault.causes_warning)
         })
     }
 
     /// The image to write in its place.
-    fn advised(&self) -> Option<String> {
+    fn recommended_image(&self) -> Option<String> {
         let (program, version) = self.release.as_ref().ok().filter(|_| self.needs_change())?;
-        match Version::parse(program.recommended)? > *version || program.doubts(version) {
+        match Version::parse(program.recommended)? > *version || program.is_implausible(version) {
             true => Some(format!(
                 "{}:{}",
                 self.image.repository(),
@@ -122,34 +122,34 @@ impl<'a> ImageStatus<'a> {
             Err(why) => return wrap(why, "    ", WIDTH),
         };
         let mut text = String::new();
-        if program.doubts(version) {
-            text += &format!("    {ERROR}{DOUBT}{ERROR:#}\n");
+        if program.is_implausible(version) {
+            text += &format!("    {ERROR}{UNKNOWN_RELEASE_HINT}{ERROR:#}\n");
         }
-        let (name, from) = (program.name, program.support);
+        let (name, from) = (program.name, program.support_source);
         text += &match program.line_of(version) {
             Some(line) if line.has_ended(self.day) => format!(
                 "    {ERROR}support of {name} {} has ended: {}{ERROR:#}\n",
-                line.line, line.ends
+                line.line, line.end_of_life
             ),
             Some(line) => format!(
                 "    {SUCCESS}supported until {}{SUCCESS:#} ({from})\n",
-                line.ends
+                line.end_of_life
             ),
             None if from.is_empty() => String::new(),
             None => wrap(&format!("support: {from}"), "    ", WIDTH),
         };
-        for fault in program.faults_of(version) {
-            let style = if fault.warned { ERROR } else { WARNING };
+        for fault in program.bugs_of(version) {
+            let style = if fault.causes_warning { ERROR } else { WARNING };
             let fixed = match fault.fixed_for(version) {
                 Some(release) => format!("fixed in {release}"),
                 None => "not fixed".to_owned(),
             };
-            let does = format!("it {} [{}]", fault.effect, fault.source);
-            let does = wrap(&does, "        ", WIDTH);
-            text += &format!("    {style}{fixed}{style:#}\n{does}");
+            let effect = format!("it {} [{}]", fault.effect, fault.source);
+            let effect = wrap(&effect, "        ", WIDTH);
+            text += &format!("    {style}{fixed}{style:#}\n{effect}");
         }
-        if let Some(advised) = self.advised() {
-            text += &wrap(&format!("write `{advised}`"), "    ", WIDTH);
+        if let Some(recommended) = self.recommended_image() {
+            text += &wrap(&format!("write `{recommended}`"), "    ", WIDTH);
         }
         text
     }
@@ -159,11 +159,11 @@ impl<'a> ImageStatus<'a> {
         match &self.release {
             Err(why) => note = Some(*why),
             Ok((program, version)) => {
-                if program.doubts(version) {
-                    note = Some(DOUBT);
+                if program.is_implausible(version) {
+                    note = Some(UNKNOWN_RELEASE_HINT);
                 }
-                ends = program.line_of(version).map(|line| line.ends);
-                bugs.extend(program.faults_of(version).map(|fault| {
+                ends = program.line_of(version).map(|line| line.end_of_life);
+                bugs.extend(program.bugs_of(version).map(|fault| {
                     json!({
                         "description": format!("it {}", fault.effect),
                         "source": fault.source,
@@ -176,7 +176,7 @@ impl<'a> ImageStatus<'a> {
             "name": name,
             "image": self.image.to_string(),
             "needs_change": self.needs_change(),
-            "advised": self.advised(),
+            "advised": self.recommended_image(),
             "supported_until": ends,
             "bugs": bugs,
             "note": note,
@@ -184,10 +184,10 @@ impl<'a> ImageStatus<'a> {
     }
 }
 
-const DOUBT: &str = "newer than any release that this Lurus knows: a typo?";
+const UNKNOWN_RELEASE_HINT: &str = "newer than any release that this Lurus knows: a typo?";
 
 /// Parses a date of the form `YYYY-MM-DD`, which compares as text.
-fn day(text: &str) -> Result<String, String> {
+fn parse_day(text: &str) -> Result<String, String> {
     match text.parse::<Date>() {
         Ok(date) if date.to_string() == text => Ok(text.to_owned()),
         _ => Err("write a date such as 2027-06-30".to_owned()),
@@ -200,7 +200,7 @@ mod tests {
 
     #[test]
     fn a_day_is_written_in_one_way() {
-        assert_eq!(day("2027-06-30").as_deref(), Ok("2027-06-30"));
+        assert_eq!(parse_day("2027-06-30").as_deref(), Ok("2027-06-30"));
         for text in [
             "",
             "2027",
@@ -211,7 +211,7 @@ mod tests {
             "2027-06-30-1",
             "2027-06-+1",
         ] {
-            assert!(day(text).is_err(), "{text}");
+            assert!(parse_day(text).is_err(), "{text}");
         }
     }
 

@@ -73,7 +73,7 @@ pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdic
     let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let waivers = arguments.anyway.waivers(arguments.consent.yes);
     let observed = observe(workspace, &cluster, waivers, true)?;
-    let mut chosen = observed.named(&arguments.hosts)?;
+    let mut chosen = observed.resolve_hosts(&arguments.hosts)?;
     chosen.extend(observed.hosts.iter().filter(|host| {
         let is_needed = host.needs_reboot || host.booted_since_mark.is_some();
         arguments.all || arguments.needed && is_needed
@@ -81,9 +81,9 @@ pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdic
     if chosen.is_empty() {
         // A host that does not answer may need one.
         let unreachable = observed.unreachable.iter().map(|(host, _)| host.clone());
-        observed.named(&Vec::from_iter(unreachable))?;
+        observed.resolve_hosts(&Vec::from_iter(unreachable))?;
         print("nothing to do: no host needs a reboot\n")?;
-        return Ok(Verdict::Fine);
+        return Ok(Verdict::Success);
     }
     let checked = observed.reboot(&chosen, arguments.update)?;
     for host in chosen.iter().filter(|host| host.has_rebooted()) {
@@ -94,14 +94,14 @@ pub(crate) fn reboot(workspace: &Workspace, arguments: &Reboot) -> Result<Verdic
     }
     let advice = "fix the cause and run the command again: it skips the hosts that are done";
     let words = ["reboot", "rebooted", advice];
-    cluster.change(&observed, &arguments.consent, words, checked)
+    cluster.apply_stages(&observed, &arguments.consent, words, checked)
 }
 
 pub(crate) fn maintenance(workspace: &Workspace, arguments: &Service) -> Result<Verdict, Failure> {
     let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let waivers = arguments.anyway.waivers(arguments.consent.yes);
     let observed = observe(workspace, &cluster, waivers, !arguments.end)?;
-    let host = observed.named(std::slice::from_ref(&arguments.host))?[0];
+    let host = observed.resolve_hosts(std::slice::from_ref(&arguments.host))?[0];
     let (checked, done) = match arguments.end {
         true => (observed.end_maintenance(host)?, "back in service"),
         false => (observed.begin_maintenance(host)?, "out of service"),
@@ -109,7 +109,7 @@ pub(crate) fn maintenance(workspace: &Workspace, arguments: &Service) -> Result<
     let done = format!("{} is {done}", arguments.host);
     let advice = "fix the cause and run the command again";
     let words = ["maintenance", &done, advice];
-    cluster.change(&observed, &arguments.consent, words, checked)
+    cluster.apply_stages(&observed, &arguments.consent, words, checked)
 }
 
 /// The cluster, with what is unavailable while each host is out.
@@ -120,7 +120,7 @@ fn observe<'c>(
     needs_roles: bool,
 ) -> Result<InPlace<'c>, Failure> {
     let (plan, name) = (&cluster.plan, cluster.plan.folder.as_str());
-    if cluster.on == On::Local {
+    if cluster.target == On::Local {
         return Err(Failure::Usage(
             "a local cluster has no hosts: use `--on hosts` or `--on k3s`".to_owned(),
         ));
@@ -144,10 +144,10 @@ fn observe<'c>(
                 stopped.join(", ")
             ));
         }
-        if !host.foreign.is_empty() {
+        if !host.foreign_containers.is_empty() {
             host.warnings.push(format!(
                 "a reboot also stops these other containers: {}",
-                host.foreign.join(", ")
+                host.foreign_containers.join(", ")
             ));
         }
     }

@@ -3,7 +3,7 @@
 use clap::Args;
 use lurus_spec::plan::Kind;
 
-use crate::operations::members::{ClusterTarget, RunningCluster, named};
+use crate::operations::members::{ClusterTarget, RunningCluster, members_named};
 use crate::repo::workspace::Workspace;
 use crate::run::{Anyway, Consent};
 use crate::system::outcome::{Failure, Verdict};
@@ -37,7 +37,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let waivers = arguments.anyway.waivers(arguments.consent.yes);
     let mut names = Vec::new();
     for name in &arguments.names {
-        let mut members = named(plan, name)?;
+        let mut members = members_named(plan, name)?;
         members.retain(|(group, _)| group.kind == Kind::Service);
         if members.is_empty() {
             return Err(Failure::Usage(format!(
@@ -51,14 +51,14 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     for (host, why) in observed
         .unreachable
         .iter()
-        .filter(|_| cluster.on == On::Hosts)
+        .filter(|_| cluster.target == On::Hosts)
     {
         eprint(&format!(
             "{WARNING}warning:{WARNING:#} {host} does not answer, so a load balancer there is not told of the restarts: {why}\n"
         ));
     }
     let advice = "fix the cause, and name the members that have not restarted";
-    cluster.change(
+    cluster.apply_stages(
         &observed,
         &arguments.consent,
         ["restart", "restarted", advice],

@@ -95,10 +95,10 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         ));
     }
     let cluster = RunningCluster::open(workspace, &arguments.place)?;
-    if arguments.site && cluster.on != On::Hosts {
+    if arguments.site && cluster.target != On::Hosts {
         return Err(Failure::Usage(format!(
             "`--site` works only on hosts: on {}, follow \"The whole site is lost\" in the runbook",
-            cluster.on.name()
+            cluster.target.name()
         )));
     }
     if arguments.offsite.is_some() || arguments.monthly.is_some() {
@@ -121,22 +121,24 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         .flag("merge", arguments.merge)
         .flag("swap", arguments.swap)
         .flag("discard", arguments.discard);
-    request.typed.extend(arguments.site.then_some(" --site"));
+    request
+        .command_line
+        .extend(arguments.site.then_some(" --site"));
     let tables = (!arguments.table.is_empty()).then(|| arguments.table.join("`, `"));
     if arguments.dump.is_some() {
-        request.noun = "dump".to_owned();
+        request.label = "dump".to_owned();
     } else if arguments.past {
-        request.noun = "work on the recovered server".to_owned();
+        request.label = "work on the recovered server".to_owned();
     } else if let Some(part) = tables.as_ref().or(arguments.database.as_ref()) {
-        request.noun = format!("restore of `{part}`");
+        request.label = format!("restore of `{part}`");
     }
     let dump = arguments.dump.as_deref().map(Dump::begin).transpose()?;
     let mut run = Run::new(workspace, &cluster, &request)?;
-    skipped_hosts::ensure_hosts(&cluster.plan, cluster.on, &arguments.without)?;
-    run.without = &arguments.without;
+    skipped_hosts::ensure_hosts(&cluster.plan, cluster.target, &arguments.without)?;
+    run.down_hosts = &arguments.without;
     run.images = arguments.images.as_deref();
-    run.file = dump.as_ref().map(|dump| dump.partial_path.as_path());
-    let verdict = run.carry_out(&arguments.approval.anyway(arguments.anyway))?;
+    run.output_file = dump.as_ref().map(|dump| dump.partial_path.as_path());
+    let verdict = run.execute(&arguments.approval.with_anyway(arguments.anyway))?;
     if let Some(dump) = dump.filter(|_| !arguments.approval.plan && !arguments.approval.abandon) {
         dump.finish()?;
     }
@@ -151,7 +153,7 @@ fn month(text: &str) -> Result<String, String> {
 }
 
 fn check_offsite_arguments(cluster: &RunningCluster, arguments: &Arguments) -> Result<(), Failure> {
-    let (folder, on) = (&cluster.plan.folder, cluster.on.name());
+    let (folder, on) = (&cluster.plan.folder, cluster.target.name());
     let all = cluster.plan.automations().map(|(_, automation)| automation);
     let copies = Vec::from_iter(all.filter(|automation| {
         automation

@@ -7,7 +7,7 @@ use lurus_spec::literal::HostName;
 use crate::backend::shell::Shell;
 use crate::observe::external_probe;
 use crate::operations::rollout::{
-    Extent, Options, Pass, Rollout, local, name_waivers, saved_images, uncommitted_files,
+    Options, Pass, Rollout, RolloutExtent, local, print_waivers, saved_images, uncommitted_files,
 };
 use crate::repo::commit::Checkout;
 use crate::repo::description::{self, Warnings};
@@ -92,17 +92,17 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
     description.ensure_fresh(workspace)?;
     let waivers = anyway.waivers(consent.yes);
-    name_waivers(&waivers.decide(uncommitted_files(workspace, cluster)?)?)?;
+    print_waivers(&waivers.ensure_waived(uncommitted_files(workspace, cluster)?)?)?;
     let root = workspace.runbook_root("rollout")?;
     let options = Options {
-        on: *on,
+        target: *on,
         consent: consent.clone(),
         waivers,
         checkout: Checkout::of(workspace, cluster),
-        from: arguments.from.as_ref().map(ToString::to_string),
+        former_host: arguments.from.as_ref().map(ToString::to_string),
         rolls_back: arguments.roll_back,
         starts_empty: arguments.start_empty,
-        extent: Extent::Full,
+        extent: RolloutExtent::Full,
     };
     for compiled in &description.compiled {
         let target = on.name();
@@ -121,7 +121,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             plan,
             shell: &Shell::new(root, plan),
             images: &images.transpose()?.unwrap_or_default(),
-            without: &arguments.without,
+            down_hosts: &arguments.without,
             timeout: arguments.patience,
             skips_migrations: arguments.skip_migrations,
             pass: &Pass::default(),
@@ -140,7 +140,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
             }
         }
     }
-    Ok(Verdict::Fine)
+    Ok(Verdict::Success)
 }
 
 impl Arguments {
@@ -151,7 +151,10 @@ impl Arguments {
             ("--images", is_local && self.images.is_some()),
             ("--roll-back", is_local && self.roll_back),
             ("--unlock", is_local && self.unlock),
-            ("--plan FILE", is_local && self.consent.script().is_some()),
+            (
+                "--plan FILE",
+                is_local && self.consent.script_path().is_some(),
+            ),
             ("--without", !on_hosts && !self.without.is_empty()),
             ("--from", !on_hosts && self.from.is_some()),
             ("--start-empty", !on_hosts && self.start_empty),

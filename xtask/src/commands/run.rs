@@ -47,13 +47,14 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let Some(verb) = &arguments.procedure else {
         print(&list(&cluster.plan, arguments.message_format))?;
-        return Ok(Verdict::Fine);
+        return Ok(Verdict::Success);
     };
     let mut request = Request::new("run", verb, &cluster, arguments.component.as_deref());
     for (name, value) in &arguments.set {
         request = request.option(name, Some(value));
     }
-    Run::new(workspace, &cluster, &request)?.carry_out(&arguments.approval.anyway(arguments.anyway))
+    Run::new(workspace, &cluster, &request)?
+        .execute(&arguments.approval.with_anyway(arguments.anyway))
 }
 
 fn list(plan: &Plan, format: Format) -> String {

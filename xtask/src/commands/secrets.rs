@@ -20,7 +20,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     match &arguments.verb {
         None => run_create(workspace, &arguments.create),
         Some(Verb::List(arguments)) => {
-            let cluster = named(workspace, "list", arguments.cluster.as_deref())?;
+            let cluster = cluster_argument(workspace, "list", arguments.cluster.as_deref())?;
             list::run(workspace, cluster, arguments)
         }
         Some(Verb::Rotate(arguments)) => run_rotate(workspace, arguments),
@@ -32,7 +32,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
 fn run_create(workspace: &Workspace, arguments: &Create) -> Result<Verdict, Failure> {
     let [cluster] = &arguments.words[..] else {
         let is_cluster = |word: &str| clusters(workspace, Some(word)).is_ok();
-        return Err(Failure::Usage(corrected(arguments, is_cluster)));
+        return Err(Failure::Usage(suggest_command(arguments, is_cluster)));
     };
     if arguments.yaml {
         return yaml::run(workspace, cluster);
@@ -47,7 +47,7 @@ fn run_create(workspace: &Workspace, arguments: &Create) -> Result<Verdict, Fail
 }
 
 /// What to type instead of several words without a verb at their front. Only the word `rotate` leads to a rotation.
-fn corrected(arguments: &Create, is_cluster: impl Fn(&str) -> bool) -> String {
+fn suggest_command(arguments: &Create, is_cluster: impl Fn(&str) -> bool) -> String {
     let mut args = Vec::from_iter(arguments.words.iter().map(String::as_str));
     let is_verb = |word: &&str| {
         ["list", "rotate", "fetch"].contains(word) || team::Verb::NAMES.contains(word)
@@ -78,7 +78,7 @@ fn corrected(arguments: &Create, is_cluster: impl Fn(&str) -> bool) -> String {
 }
 
 fn run_rotate(workspace: &Workspace, arguments: &Rotate) -> Result<Verdict, Failure> {
-    let cluster = named(workspace, "rotate", arguments.cluster.as_deref())?;
+    let cluster = cluster_argument(workspace, "rotate", arguments.cluster.as_deref())?;
     let tls = arguments.certificates.then_some(Phase::Renew);
     let tls = tls.or(arguments.ca.then_some(Phase::TrustBoth));
     if let Some(first) = tls.filter(|_| !arguments.names.is_empty()) {
@@ -97,7 +97,7 @@ fn run_rotate(workspace: &Workspace, arguments: &Rotate) -> Result<Verdict, Fail
             .or(workspace.default_target)
             .unwrap_or(On::Hosts),
         Outage {
-            without: &arguments.without,
+            down_hosts: &arguments.without,
             waivers: arguments.anyway.waivers(arguments.yes),
         },
         &Consent::new(arguments.plan, arguments.yes),
@@ -105,7 +105,7 @@ fn run_rotate(workspace: &Workspace, arguments: &Rotate) -> Result<Verdict, Fail
 }
 
 fn run_fetch(workspace: &Workspace, arguments: &Fetch) -> Result<Verdict, Failure> {
-    let cluster = named(workspace, "fetch", arguments.cluster.as_deref())?;
+    let cluster = cluster_argument(workspace, "fetch", arguments.cluster.as_deref())?;
     fetch(
         workspace,
         cluster,
@@ -114,7 +114,7 @@ fn run_fetch(workspace: &Workspace, arguments: &Fetch) -> Result<Verdict, Failur
 }
 
 /// The cluster after a verb. If it is missing, the verb itself may be the name of a cluster.
-fn named<'a>(
+fn cluster_argument<'a>(
     workspace: &Workspace,
     verb: &str,
     cluster: Option<&'a str>,
@@ -175,7 +175,7 @@ mod tests {
             ("show all", "list CLUSTER"),
             ("shop seal", "seal shop"),
         ] {
-            let advice = corrected(&without_verb(typed), |word| word.starts_with("shop"));
+            let advice = suggest_command(&without_verb(typed), |word| word.starts_with("shop"));
             assert_eq!(advice.contains("rotate"), typed.contains("rotate"));
             assert!(
                 advice.ends_with(&format!("`cargo xtask secrets {meant}`")),

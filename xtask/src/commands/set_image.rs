@@ -47,13 +47,13 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     let mut image = image.map_err(|why| Failure::Usage(why.to_string()))?;
     if entry.image.digest().is_some() && image.digest().is_none() {
         let pinned = registry::ensure_buildx()
-            .and_then(|()| registry::pinned(&image, &image).map_err(Failure::Machine));
+            .and_then(|()| registry::pin_digest(&image, &image).map_err(Failure::Machine));
         image = pinned.map_err(|failure| {
-            failure.then(&format!(
+            failure.with_advice(&format!(
                 "{PATH} was not changed: `{name}` is pinned, and the digest of {image} is unknown; to give it yourself, write {tag}@sha256:…"
             ))
         })?;
     }
     file.write(vec![(entry, image)])?;
-    Ok(Verdict::Fine)
+    Ok(Verdict::Success)
 }

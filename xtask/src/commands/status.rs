@@ -16,12 +16,12 @@ use crate::observe::journal::Journals;
 use crate::repo::commit::Checkout;
 use crate::repo::description::{self, Warnings};
 use crate::repo::workspace::Workspace;
-use crate::secrets::{self, Scope, Scratch};
+use crate::secrets::{self, Scope, ScratchCopy};
 use crate::system::format::Format;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::target::On;
-use crate::system::terminal::{SUCCESS, count, eprint, print};
-use crate::system::threads::both;
+use crate::system::terminal::{SUCCESS, eprint, pluralize, print};
+use crate::system::threads::join;
 
 /// Show what does not serve, the state of a cluster, and its drift from the committed files
 #[derive(Args)]
@@ -51,12 +51,12 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
-    let kinds = report_all(workspace, arguments).map_err(unknown)?;
+    let kinds = report_all(workspace, arguments).map_err(comparison_failure)?;
     Ok(Verdict::ok_if(kinds.is_empty()))
 }
 
 /// A comparison that cannot be made ends with 2, unlike one that finds a difference.
-fn unknown(failure: Failure) -> Failure {
+fn comparison_failure(failure: Failure) -> Failure {
     match failure {
         Failure::Machine(text) | Failure::Usage(text) => Failure::Usage(text),
         Failure::Refused => Failure::Usage(
@@ -82,13 +82,13 @@ fn report_all(workspace: &Workspace, arguments: &Arguments) -> Result<BTreeSet<K
     let (mut kinds, mut silent) = (BTreeSet::new(), Vec::new());
     for (compiled, plan) in clusters {
         arguments.on.announce(compiled.name.as_str());
-        let scratch = Scratch::opened(workspace, compiled, Scope::of(on))?;
+        let scratch = ScratchCopy::with_unsealed(workspace, compiled, Scope::of(on))?;
         let mut report = Report {
-            clone: workspace,
+            checkout: workspace,
             workspace: scratch.as_ref().map_or(workspace, |copy| &copy.workspace),
             compiled,
             plan,
-            on: arguments.on,
+            target: arguments.on,
             format: arguments.message_format,
             has_hints: true,
             is_unreachable: false,
@@ -103,18 +103,21 @@ fn report_all(workspace: &Workspace, arguments: &Arguments) -> Result<BTreeSet<K
     }
     Err(Failure::Usage(match silent.join(" or ").as_str() {
         "" => "not everything could be compared; the rest is as described".to_owned(),
-        names => format!("no host of {names} answers{}", arguments.on.other_target()),
+        names => format!(
+            "no host of {names} answers{}",
+            arguments.on.other_target_hint()
+        ),
     }))
 }
 
 /// The report on one cluster. Each part is printed as soon as it is known.
 struct Report<'a> {
-    clone: &'a Workspace,
+    checkout: &'a Workspace,
     /// The clone, or a copy of it with the sealed secrets opened.
     workspace: &'a Workspace,
     compiled: &'a Compiled,
     plan: &'a Plan,
-    on: On,
+    target: On,
     format: Format,
     has_hints: bool,
     /// Whether no host has answered.
@@ -126,22 +129,22 @@ struct Report<'a> {
 impl Report<'_> {
     fn run(&mut self) -> Result<(), Failure> {
         let Self {
-            clone,
+            checkout,
             workspace,
             compiled,
             plan,
-            on,
+            target,
             ..
         } = *self;
-        let shell = Shell::new(clone.above_generated(), plan);
-        let (mut observed, mut drift) = drift::find(workspace, compiled, on, &shell)?;
+        let shell = Shell::new(checkout.generated_parent(), plan);
+        let (mut observed, mut drift) = drift::find(workspace, compiled, target, &shell)?;
         let dead = BTreeSet::from_iter(observed.unreachable.keys().cloned());
         self.findings(drift.unreachable.clone())?;
-        self.is_unreachable = on == On::Hosts && observed.hosts.is_empty();
-        let rotations = unfinished(workspace, compiled, on)?;
+        self.is_unreachable = target == On::Hosts && observed.hosts.is_empty();
+        let rotations = interrupted_rotations(workspace, compiled, target)?;
         let is_rotating = !rotations.is_empty();
         self.findings(rotations)?;
-        let journals = Journals::of(plan, on, &observed).map_err(Failure::Machine)?;
+        let journals = Journals::of(plan, target, &observed).map_err(Failure::Machine)?;
         for host in &journals.skipped_hosts {
             self.findings(vec![Finding {
                 subject: None,
@@ -188,32 +191,34 @@ impl Report<'_> {
             .partition(|one| one.kind <= Kind::NotReady);
         self.findings(causes.clone())?;
         let is_changing = causes.iter().any(|one| one.kind == Kind::Unfinished);
-        let observer = Observer::new(plan, on, &shell);
-        if on == On::Hosts {
+        let observer = Observer::new(plan, target, &shell);
+        if target == On::Hosts {
             // In an incident they may be slow, and the table must not wait for them.
             let comparisons = match self.kinds.is_empty() {
                 true => products::queries(plan, &observed, &drift.running, 20),
                 false => Vec::new(),
             };
-            let (site, vitals) = &both(
+            let (site, health_report) = &join(
                 || external_probe::report(plan, |host| dead.contains(host)),
-                || HealthReport::ask(&observer, &mut observed, comparisons),
+                || HealthReport::query(&observer, &mut observed, comparisons),
             );
-            self.findings(vitals.causes(&[drift.unreachable, causes, rest.clone()].concat()))?;
+            self.findings(
+                health_report.causes(&[drift.unreachable, causes, rest.clone()].concat()),
+            )?;
             // They would keep the questions below waiting.
             drift
                 .running
-                .retain(|member| !vitals.is_unresponsive(member));
-            self.prose(&table::text(vitals))?;
+                .retain(|member| !health_report.is_unresponsive(member));
+            self.print_text(&table::text(health_report))?;
             match self.format {
                 Format::Human => print(site)?,
                 Format::Json => eprint(site),
             }
             if rest.iter().any(|finding| finding.kind == Kind::Drifted) {
-                rest.splice(..0, outdated_checkout(clone, vitals));
+                rest.splice(..0, outdated_checkout(checkout, health_report));
             }
         }
-        let ending = secrets::tls::ending(workspace, on.target(), plan)?;
+        let ending = secrets::tls::expiry_warnings(workspace, target.target(), plan)?;
         rest.extend(ending.map(|(message, command)| Finding {
             subject: None,
             kind: Kind::Drifted,
@@ -231,17 +236,17 @@ impl Report<'_> {
         }
         let name = &compiled.name;
         // A description may leave everything out on this machine.
-        let elsewhere = (drift.services == 0 && on == On::Local)
+        let elsewhere = (drift.services == 0 && target == On::Local)
             .then(|| format!("; `cargo xtask status {name} --on hosts` asks its hosts"));
-        self.prose(&format!(
+        self.print_text(&format!(
             "{SUCCESS}as described:{SUCCESS:#} {name} on {}, {}{}\n",
-            on.name(),
-            count(drift.services, "service"),
+            target.name(),
+            pluralize(drift.services, "service"),
             elsewhere.unwrap_or_default()
         ))
     }
 
-    fn prose(&self, text: &str) -> Result<(), Failure> {
+    fn print_text(&self, text: &str) -> Result<(), Failure> {
         match self.format {
             Format::Human => print(text),
             Format::Json => Ok(()),
@@ -252,7 +257,7 @@ impl Report<'_> {
         let (name, copy, own) = (
             self.compiled.name.as_str(),
             self.workspace.generated.as_str(),
-            self.clone.generated.as_str(),
+            self.checkout.generated.as_str(),
         );
         for finding in &mut findings {
             self.kinds.insert(finding.kind);
@@ -274,7 +279,7 @@ impl Report<'_> {
         print(&match self.format {
             Format::Json => findings
                 .iter()
-                .map(|one| one.json(name, self.on.name()))
+                .map(|one| one.json(name, self.target.name()))
                 .collect(),
             Format::Human => text(&findings),
         })
@@ -282,12 +287,12 @@ impl Report<'_> {
 }
 
 /// Says if the hosts differ because this checkout is older than they are.
-fn outdated_checkout(workspace: &Workspace, vitals: &HealthReport<'_>) -> Vec<Finding> {
-    let cluster = vitals.plan.folder.as_str();
+fn outdated_checkout(workspace: &Workspace, health_report: &HealthReport<'_>) -> Vec<Finding> {
+    let cluster = health_report.plan.folder.as_str();
     let missing = missing_commits(
         cluster,
         &Checkout::of(workspace, cluster),
-        vitals.histories(),
+        health_report.histories(),
     );
     let finding = |message| Finding {
         subject: None,
@@ -299,8 +304,12 @@ fn outdated_checkout(workspace: &Workspace, vitals: &HealthReport<'_>) -> Vec<Fi
 }
 
 /// The changes of secrets that were interrupted. Whoever copies files instead gives the new values to everybody at once.
-fn unfinished(workspace: &Workspace, compiled: &Compiled, on: On) -> Result<Vec<Finding>, Failure> {
-    let begun = secrets::unfinished(workspace, compiled, Scope::of(on.name()))?.into_iter();
+fn interrupted_rotations(
+    workspace: &Workspace,
+    compiled: &Compiled,
+    on: On,
+) -> Result<Vec<Finding>, Failure> {
+    let begun = secrets::unfinished_changes(workspace, compiled, Scope::of(on.name()))?.into_iter();
     let findings = begun.map(|(name, command)| Finding {
         subject: None,
         kind: Kind::Unfinished,

@@ -3,7 +3,7 @@
 use clap::Args;
 
 use crate::backend::members;
-use crate::operations::members::{ClusterTarget, RunningCluster, named};
+use crate::operations::members::{ClusterTarget, RunningCluster, members_named};
 use crate::planner::in_place::Toggle;
 use crate::repo::workspace::Workspace;
 use crate::run::Consent;
@@ -46,7 +46,7 @@ fn run(
     let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let mut members = Vec::new();
     for name in &arguments.names {
-        members.extend(named(&cluster.plan, name)?);
+        members.extend(members_named(&cluster.plan, name)?);
         if members.iter().any(|(group, _)| group.connections.is_none()) {
             return Err(Failure::Usage(format!(
                 "{name} is not one of your services: `restart` restarts it, and `maintenance` stops everything on a host safely"
@@ -55,11 +55,11 @@ fn run(
     }
     let observed = cluster.observe(Waivers::default(), |_, _| false)?;
     let checked = observed
-        .toggle(&members, step)
+        .stop_or_start(&members, step)
         .map_err(|failure| match failure {
-            Failure::Machine(why) => Failure::Machine(why + cluster.on.other_target()),
+            Failure::Machine(why) => Failure::Machine(why + cluster.target.other_target_hint()),
             Failure::Usage(_) | Failure::Refused => failure,
         })?;
     let words = [verb, done, "fix the cause and run the command again"];
-    cluster.change(&observed, &arguments.consent, words, checked)
+    cluster.apply_stages(&observed, &arguments.consent, words, checked)
 }

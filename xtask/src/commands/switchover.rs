@@ -5,13 +5,13 @@ use lurus_spec::plan::Plan;
 
 use crate::observe::hosts::Observed;
 use crate::observe::{Observer, Query};
-use crate::operations::members::{ClusterTarget, RunningCluster, named};
+use crate::operations::members::{ClusterTarget, RunningCluster, members_named};
 use crate::operations::procedure::{Approval, Request, Run};
-use crate::planner::in_place::no_switchover;
+use crate::planner::in_place::no_switchover_error;
 use crate::repo::workspace::Workspace;
 use crate::run::Consent;
 use crate::safety::Waivers;
-use crate::safety::primaries::among;
+use crate::safety::primaries::primaries_among;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::terminal::print;
 
@@ -40,15 +40,15 @@ pub(crate) struct Arguments {
 
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let cluster = RunningCluster::open(workspace, &arguments.place)?;
-    let (plan, on, shell) = (&cluster.plan, cluster.on, cluster.deploy_shell());
+    let (plan, on, shell) = (&cluster.plan, cluster.target, cluster.deploy_shell());
     let name = match arguments.name.as_ref().or(arguments.to.as_ref()) {
         Some(name) => name,
         None => only_store(plan)?,
     };
-    let members = named(plan, name)?;
+    let members = members_named(plan, name)?;
     let component = &members[0].0.component;
     if members[0].0.switchover.is_none() {
-        return Err(no_switchover(component));
+        return Err(no_switchover_error(component));
     }
     let mut observed = cluster.observe(Waivers::default(), |_, _| false)?;
     // A replica that is down does not stand in the way.
@@ -58,13 +58,14 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         let members = plan
             .members()
             .filter(|(group, _)| group.component == *component);
-        Observer::new(plan, on, &shell).ask(&mut answers, &Query::roles(members));
-        among(&answers, plan, on, true, plan.members())
+        Observer::new(plan, on, &shell).query(&mut answers, &Query::roles(members));
+        primaries_among(&answers, plan, on, true, plan.members())
     };
     let before = primaries()?;
     if let Some(to) = &arguments.to {
         if before.contains(to) {
-            return print(&format!("nothing to do: {to} is the primary\n")).map(|()| Verdict::Fine);
+            return print(&format!("nothing to do: {to} is the primary\n"))
+                .map(|()| Verdict::Success);
         }
         let request = Request::new(
             "switchover",
@@ -79,7 +80,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
                 "{component} chooses its next primary itself: leave `--to` out"
             ))
         })?;
-        return run.carry_out(&Approval::new(arguments.plan, arguments.yes));
+        return run.execute(&Approval::new(arguments.plan, arguments.yes));
     }
 
     let leading = Vec::from_iter(
@@ -91,7 +92,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         return Err(match Vec::from_iter(before).join(" or ").as_str() {
             "" => Failure::Machine(format!(
                 "no member of {component} says that it is the primary{}",
-                cluster.on.other_target()
+                cluster.target.other_target_hint()
             )),
             names => Failure::Usage(format!(
                 "name the primary that steps down: {names}; `--to` names the new one"
@@ -105,7 +106,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         "switched over",
         "`status` shows whether a replica is healthy",
     ];
-    cluster.change(
+    cluster.apply_stages(
         &observed,
         &Consent::new(arguments.plan, arguments.yes),
         words,
@@ -121,7 +122,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         })?;
         print(&format!("{new} is the primary now\n"))?;
     }
-    Ok(Verdict::Fine)
+    Ok(Verdict::Success)
 }
 
 fn only_store(plan: &Plan) -> Result<&str, Failure> {

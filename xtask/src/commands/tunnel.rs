@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use lurus_spec::plan::MemberAction;
 
-use crate::operations::members::{ClusterTarget, RunningCluster, choose, named};
+use crate::operations::members::{ClusterTarget, RunningCluster, choose_member, members_named};
 use crate::repo::workspace::Workspace;
 use crate::system::interrupt;
 use crate::system::outcome::{Failure, Verdict};
@@ -37,13 +37,13 @@ pub(crate) struct Arguments {
 pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdict, Failure> {
     let cluster = RunningCluster::open(workspace, &arguments.place)?;
     let (plan, name) = (&cluster.plan, arguments.name.as_str());
-    if cluster.on == On::Local {
+    if cluster.target == On::Local {
         return Err(Failure::Usage(format!(
             "local needs no tunnel: `cargo xtask up {}` prints its addresses",
             plan.folder
         )));
     }
-    let (group, first) = named(plan, name)?[0];
+    let (group, first) = members_named(plan, name)?[0];
     let (entrance, port) = match &group.internal.proxy {
         Some((proxy, port)) if first.name.as_str() != name => (proxy.as_str(), Some(port)),
         Some(_) | None => (
@@ -56,7 +56,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     };
     let no_port = || Failure::Usage(format!("{name} has no port to forward"));
     let port = port.ok_or_else(no_port)?;
-    let (_, member) = choose(&cluster, entrance)?;
+    let (_, member) = choose_member(&cluster, entrance)?;
     let remote = member.port(port).ok_or_else(no_port)?.get();
     let free = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port))?.local_addr();
     let local = match arguments.port {
@@ -67,7 +67,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         })?,
         None => free(remote).or_else(|_| free(0))?,
     };
-    let line = match cluster.on {
+    let line = match cluster.target {
         // On a shared connection, the forward would outlive this command.
         On::Hosts => format!(
             "ssh -oControlPath=none -oExitOnForwardFailure=yes -N -L{local}:{}:{remote} {}",
@@ -75,9 +75,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         ),
         On::K3s | On::Local => {
             let line = cluster
-                .on
+                .target
                 .target()
-                .command(plan, member, &MemberAction::Visit(port.clone()))
+                .command(plan, member, &MemberAction::PortForward(port.clone()))
                 .ok_or_else(no_port)?;
             format!(
                 "{} {}:{remote}",
@@ -95,11 +95,11 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         ))?;
     }
     // A signal for this process alone must close the port too.
-    let _deferred = interrupt::Deferred::begin()?;
+    let _deferred = interrupt::InterruptGuard::begin()?;
     let mut forwarder = cluster.shell(&line).spawn()?;
     process::wait(&mut forwarder, Duration::MAX, || !interrupt::is_requested())?;
     if interrupt::is_requested() {
-        return Ok(Verdict::Fine);
+        return Ok(Verdict::Success);
     }
     Err(Failure::Machine(format!("the tunnel to {name} has closed")))
 }

@@ -29,7 +29,9 @@ use crate::repo::workspace::Workspace;
 use crate::secrets::tls;
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::stray_files::is_stray;
-use crate::system::terminal::{ERROR, HEADING, SUCCESS, WARNING, columns, count, eprint, print};
+use crate::system::terminal::{
+    ERROR, HEADING, SUCCESS, WARNING, align_columns, eprint, pluralize, print,
+};
 
 /// Check the generated files with the programs that read them
 #[derive(Args)]
@@ -103,21 +105,21 @@ fn create_placeholder_certificates(
     projects: &mut [Project],
     scratch: &Utf8Path,
 ) -> Result<(), Failure> {
-    let made = scratch.join("provided");
+    let provided_dir = scratch.join("provided");
     let services = projects.iter_mut().flat_map(|one| &mut one.services);
     for mount in services.flat_map(|service| &mut service.mounts) {
-        if !mount.provided || mount.from.exists() {
+        if !mount.is_provided || mount.host_path.exists() {
             continue;
         }
-        if !made.exists() {
-            fs::create_dir(&made)?;
-            fs::set_permissions(&made, std::fs::Permissions::from_mode(0o755))?;
+        if !provided_dir.exists() {
+            fs::create_dir(&provided_dir)?;
+            fs::set_permissions(&provided_dir, std::fs::Permissions::from_mode(0o755))?;
             // If this fails, the check of a program that needs the certificate fails too.
-            if let Err(Failure::Machine(why)) = tls::make(&made) {
+            if let Err(Failure::Machine(why)) = tls::create_member_files(&provided_dir) {
                 eprint(&format!("{WARNING}warning:{WARNING:#} {why}\n"));
             }
         }
-        mount.from.clone_from(&made);
+        mount.host_path.clone_from(&provided_dir);
     }
     Ok(())
 }
@@ -149,7 +151,7 @@ fn validate_all(cases: &[Case], places: &AvailablePrograms) -> Vec<CheckResult> 
     let answered_by: Vec<usize> = cases
         .iter()
         .enumerate()
-        .map(|(index, case)| match case.same_answer() {
+        .map(|(index, case)| match case.cache_key() {
             Some(same) => *known.entry(same).or_insert(index),
             None => index,
         })
@@ -191,14 +193,14 @@ fn validate(case: &Case, places: &AvailablePrograms) -> CheckResult {
         Err(output) => return CheckResult::Failed(source, output),
     };
     if source == Source::Path
-        && let Some(why) = end.cannot_run()
+        && let Some(why) = end.launch_error()
     {
         return CheckResult::Skipped(Skip {
             reason: Some(why.to_owned()),
-            install_hint: places.instead(case),
+            install_hint: places.install_hint(case),
         });
     }
-    match (case.by.reads)(&source, &end) {
+    match (case.validator.evaluate)(&source, &end) {
         Ok(()) => CheckResult::Accepted(source),
         Err(output) => CheckResult::Failed(source, output),
     }
@@ -236,10 +238,10 @@ fn table(cases: &[Case], validated: &[CheckResult]) -> String {
             CheckResult::Failed(source, _) => (source.to_string(), ERROR, "failed"),
             CheckResult::Skipped(_) => ("-".to_owned(), WARNING, "skipped"),
         };
-        let (artifact, judge) = (&case.artifact, case.by.label);
+        let (artifact, judge) = (&case.artifact, case.validator.label);
         text += &format!("{artifact}\t{judge}\t{from}\t{style}{result}{style:#}\n");
     }
-    let table = columns(&text);
+    let table = align_columns(&text);
     let (heading, rows) = table.split_once('\n').unwrap_or_default();
     format!("{HEADING}{heading}{HEADING:#}\n{rows}")
 }
@@ -254,14 +256,14 @@ fn failures(cases: &[Case], validated: &[CheckResult]) -> String {
         };
         text += &format!(
             "\n{ERROR}failed:{ERROR:#} {}, checked by {}\n",
-            case.artifact, case.by.label
+            case.artifact, case.validator.label
         );
         for line in output.lines().take(MAX_LINES) {
             text += &format!("  {line}\n");
         }
         let more = output.lines().count().saturating_sub(MAX_LINES);
         if more > 0 {
-            text += &format!("  and {} more\n", count(more, "line"));
+            text += &format!("  and {} more\n", pluralize(more, "line"));
         }
     }
     if !text.is_empty() {
@@ -274,13 +276,13 @@ fn skips(cases: &[Case], validated: &[CheckResult]) -> String {
     let mut skips: BTreeMap<(&str, &Skip), usize> = BTreeMap::new();
     for (case, opinion) in cases.iter().zip(validated) {
         if let CheckResult::Skipped(skip) = opinion {
-            *skips.entry((case.by.label, skip)).or_default() += 1;
+            *skips.entry((case.validator.label, skip)).or_default() += 1;
         }
     }
     skips
         .into_iter()
         .map(|((judge, Skip { reason, install_hint }), times)| {
-            let times = count(times, "artifact");
+            let times = pluralize(times, "artifact");
             let reason = reason.as_ref();
             let reason = reason.map_or_default(|reason| format!(", which cannot run here ({reason})"));
             format!("{WARNING}skipped:{WARNING:#} {judge} on {times}{reason}; to get it: {install_hint}\n")

@@ -1,7 +1,7 @@
 //! The critical alerts that fire before a change.
 
-use lurus_spec::migrations::alerts::renamed;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::migrations::alerts::current_alert_name;
+use lurus_spec::targets::hosts::shell_line;
 
 /// Their names, and the line that asks for them.
 #[derive(Clone, Debug)]
@@ -15,9 +15,9 @@ impl Alerts {
     pub(crate) fn new(lines: &[&str], firing: &str) -> Self {
         // COMPAT(0.7.0): the rollout reloads Prometheus, and the same problem then fires under its new name.
         let known = firing.lines().map(str::to_owned);
-        let known = known.chain(firing.lines().filter_map(renamed));
+        let known = known.chain(firing.lines().filter_map(current_alert_name));
         Self {
-            line: format!("any_of {}", quoted(lines)),
+            line: format!("any_of {}", shell_line(lines)),
             known: known.collect(),
         }
     }
@@ -28,9 +28,9 @@ impl Alerts {
         on: crate::system::target::On,
         runs: impl Fn(&lurus_spec::plan::Member) -> bool,
     ) -> Option<Self> {
-        let questions = super::Query::alerts(plan, runs);
+        let queries = super::Query::alerts(plan, runs);
         let lines = Vec::from_iter(
-            questions
+            queries
                 .iter()
                 .filter_map(|one| on.target().query_command(plan, one.member, &one.args)),
         );
@@ -42,7 +42,7 @@ impl Alerts {
     pub(crate) fn no_new_alerts(&self) -> String {
         let known = self.known.iter().map(String::as_str);
         let args = ["no_new_alerts", self.line.as_str()].into_iter();
-        quoted(&args.chain(known).collect::<Vec<_>>())
+        shell_line(&args.chain(known).collect::<Vec<_>>())
     }
 }
 

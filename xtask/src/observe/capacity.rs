@@ -6,7 +6,7 @@ const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
 
 /// The share of its nominal size, in percent, that a machine must report. Providers count in GB, and the kernel and the file system keep a part.
-const REPORTED: u64 = 85;
+const MIN_REPORTED_PERCENT: u64 = 85;
 
 /// What a host has measured, in bytes; `None` where it could not.
 #[derive(Clone, Debug, Default)]
@@ -27,10 +27,10 @@ impl Capacity {
             ("disk", self.disk, host.disk),
         ];
         let sizes = sizes.into_iter().filter_map(|(key, real, described)| {
-            let real = real.filter(|real| !suffices(*real, described.bytes()))?;
+            let real = real.filter(|real| !is_sufficient(*real, described.bytes()))?;
             Some(format!(
                 "\n    {key} = \"{}\"  # not {described}",
-                nominal(real)
+                nominal_size(real)
             ))
         });
         let (name, lines) = (
@@ -45,14 +45,14 @@ impl Capacity {
     }
 }
 
-fn suffices(real: u64, described: u64) -> bool {
-    real >= described / 100 * REPORTED
+fn is_sufficient(real: u64, described: u64) -> bool {
+    real >= described / 100 * MIN_REPORTED_PERCENT
 }
 
-/// A round size that [`suffices`] accepts.
-fn nominal(real: u64) -> String {
+/// A round size that [`is_sufficient`] accepts.
+fn nominal_size(real: u64) -> String {
     let rounded = (real + GIB / 2) / GIB;
-    match rounded > 0 && suffices(real, rounded * GIB) {
+    match rounded > 0 && is_sufficient(real, rounded * GIB) {
         true => format!("{rounded}GiB"),
         false => format!("{}MiB", real / MIB),
     }

@@ -21,7 +21,7 @@ pub(crate) struct Departure<'p> {
     /// Whether its host leaves the cluster.
     pub(crate) is_on_former_host: bool,
     /// Whether its successor gets its volumes.
-    pub(crate) is_carried: bool,
+    pub(crate) transfers_volumes: bool,
 }
 
 #[derive(Debug, Default)]
@@ -35,7 +35,7 @@ pub(crate) struct Departures<'p> {
     /// The members with volumes whose predecessors are on a dead host, each with that host.
     pub(crate) orphaned: Vec<(&'p Workload, &'p Member, String)>,
     /// The hosts that serve until the end, because the others could not stand in for them.
-    pub(crate) needed: BTreeSet<String>,
+    pub(crate) needed_hosts: BTreeSet<String>,
 }
 
 impl Departure<'_> {
@@ -62,8 +62,8 @@ impl Departure<'_> {
 
 impl<'p> Departures<'p> {
     pub(crate) fn of(plan: &'p Plan, now: &Record, observed: &Observed) -> Self {
-        let all = misplaced(plan, observed);
-        let orphaned = orphaned(plan, now, observed);
+        let all = misplaced_members(plan, observed);
+        let orphaned = orphaned_members(plan, now, observed);
         let moves = Vec::from_iter(all.iter().filter(|one| one.moves_data()));
         let arrivals = moves
             .iter()
@@ -78,7 +78,7 @@ impl<'p> Departures<'p> {
         // Without data to move, successors can start first. They do if the others could not stand in for those that leave.
         let is_needed = |one: &&Departure<'_>| {
             let group = one.workload;
-            let is_short = is_served(group) && few_are_ready(observed, group);
+            let is_short = is_user_facing(group) && few_are_ready(observed, group);
             let flows = plan.flows.iter().filter(|flow| flow.to == group.name);
             let mut callers = flows
                 .filter_map(|flow| plan.workload(&flow.from))
@@ -126,7 +126,7 @@ impl<'p> Departures<'p> {
             late,
             surplus: Vec::from_iter(all.iter().filter(|one| one.successor.is_none()).cloned()),
             orphaned,
-            needed: needed.into_iter().map(str::to_owned).collect(),
+            needed_hosts: needed.into_iter().map(str::to_owned).collect(),
         }
     }
 
@@ -144,7 +144,7 @@ impl<'p> Departures<'p> {
     ) -> bool {
         let mut predecessors = self.early.iter();
         let keeps_data = match predecessors.find(|one| one.member.name == member.name) {
-            Some(predecessor) => predecessor.is_carried,
+            Some(predecessor) => predecessor.transfers_volumes,
             None => observed.has_volumes(group, member),
         };
         !keeps_data && !observed.has_container(member)
@@ -152,7 +152,7 @@ impl<'p> Departures<'p> {
 }
 
 /// Whether users notice when a group has no member left.
-pub(crate) fn is_served(group: &Workload) -> bool {
+pub(crate) fn is_user_facing(group: &Workload) -> bool {
     group.kind == Kind::Service
         && (group.connections.is_some() || group.draining.is_some() || !group.volumes.is_empty())
 }
@@ -168,7 +168,7 @@ pub(crate) fn leaves_last(group: &Workload) -> bool {
     (contract.remove.is_some() || contract.forget.is_some()) && contract.list.is_none()
 }
 
-pub(crate) fn misplaced<'p>(plan: &'p Plan, observed: &Observed) -> Vec<Departure<'p>> {
+pub(crate) fn misplaced_members<'p>(plan: &'p Plan, observed: &Observed) -> Vec<Departure<'p>> {
     let described = BTreeSet::from_iter(
         plan.members()
             .map(|(_, one)| (one.name.as_str(), one.host.as_str())),
@@ -176,7 +176,7 @@ pub(crate) fn misplaced<'p>(plan: &'p Plan, observed: &Observed) -> Vec<Departur
     let mut found = Vec::new();
     for (host, facts) in observed.machines() {
         let containers = facts.containers.iter().map(|made| &made.container.service);
-        let names = BTreeSet::from_iter(containers.chain(facts.before.services.keys()));
+        let names = BTreeSet::from_iter(containers.chain(facts.running_services.services.keys()));
         let names = names
             .into_iter()
             .filter(|name| !described.contains(&(name.as_str(), host)));
@@ -198,54 +198,55 @@ fn departure<'p>(
         .members
         .iter()
         .find(|one| one.name.as_str() == name);
-    let like = successor.or(workload.members.first())?;
+    let template_member = successor.or(workload.members.first())?;
     let address = match previous {
         Some(previous) => previous
             .addresses
-            .get(like.network.as_str())
+            .get(template_member.network.as_str())
             .and_then(|address| address.parse().ok()),
         None => {
             let mut addresses = plan.inventory.find_host(host)?.addresses.iter();
             addresses
-                .find(|address| address.network == like.network)
+                .find(|address| address.network == template_member.network)
                 .map(|address| address.ip)
         }
     };
     let member = Member {
         name: name.parse().ok()?,
         host: host.parse().ok()?,
-        address: address.unwrap_or(like.address),
-        ..like.clone()
+        address: address.unwrap_or(template_member.address),
+        ..template_member.clone()
     };
     // The old container is removed once the copy is complete, and the new one is created after that. So whoever has the container
     // has the newest data.
     let has_container = facts.has_container(name);
     let lacks_volume = |new: &Member| {
-        let there = observed.machine(new.host.as_str());
+        let new_host_facts = observed.machine(new.host.as_str());
         let mut volumes = workload
             .volumes
             .iter()
             .map(|volume| Workload::volume(new, volume));
         volumes.any(|volume| {
             facts.volumes.contains(&volume)
-                && there.is_none_or(|there| !there.volumes.contains(&volume))
+                && new_host_facts
+                    .is_none_or(|new_host_facts| !new_host_facts.volumes.contains(&volume))
         })
     };
     let needs_copy = successor
         .is_some_and(|new| !observed.has_container(new) && (has_container || lacks_volume(new)));
-    let is_carried =
+    let transfers_volumes =
         needs_copy && facts.has_volumes(workload, &member) && !is_rebuilt(plan, workload);
-    (has_container || is_carried).then(|| Departure {
+    (has_container || transfers_volumes).then(|| Departure {
         workload,
         member,
         successor,
-        is_running: facts.runs(name),
+        is_running: facts.is_running(name),
         is_on_former_host: previous.is_some(),
-        is_carried,
+        transfers_volumes,
     })
 }
 
-fn orphaned<'p>(
+fn orphaned_members<'p>(
     plan: &'p Plan,
     now: &Record,
     observed: &Observed,

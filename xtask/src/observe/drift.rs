@@ -28,13 +28,13 @@ use crate::observe::drift::docker_host::DockerHost;
 use crate::observe::drift::docker_host::unloaded;
 use crate::observe::drift::folder::Folder;
 use crate::observe::drift::kubernetes::Cluster;
-use crate::observe::hosts::{LOCAL, Observed};
+use crate::observe::hosts::{LOCAL_HOST, Observed};
 use crate::observe::{Observer, Topic};
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
 use crate::system::terminal::{ERROR, WARNING};
-use crate::system::threads::both;
+use crate::system::threads::join;
 
 pub(crate) use self::folder::line_digests;
 pub(crate) use self::kubernetes::survey::{Survey, survey};
@@ -84,18 +84,18 @@ pub(crate) fn find(
     let plan = &compiled.plans[on.name()];
     let mut observer = Observer::new(plan, on, shell);
     if on == On::K3s {
-        let (cluster, ask) = (
+        let (cluster, run_query) = (
             Cluster::of(&workspace.generated, compiled, plan)?,
-            &*observer.run,
+            &*observer.runner,
         );
         let (observed, (mut findings, running)) =
-            both(|| observer.observe(&[]), || cluster.compare(ask));
-        findings.splice(..0, maintenance::cordoned(plan, ask));
-        findings.extend(kubernetes::expiry::expiring(plan, ask));
+            join(|| observer.observe(&[]), || cluster.compare(run_query));
+        findings.splice(..0, maintenance::cordoned_nodes(plan, run_query));
+        findings.extend(kubernetes::expiry::expiry_finding(plan, run_query));
         return Ok((
             observed,
             Drift {
-                services: cluster.size(),
+                services: cluster.member_count(),
                 unreachable: Vec::new(),
                 findings,
                 running,
@@ -111,7 +111,7 @@ pub(crate) fn find(
         Topic::Digests,
         Topic::Drift(&compiled.tree),
     ];
-    let (observed, places) = both(
+    let (observed, places) = join(
         || observer.observe(&topics),
         || docker_hosts(workspace, compiled, on),
     );
@@ -139,13 +139,13 @@ fn docker_hosts<'c>(
         };
         let place = places.entry(host).or_default();
         if is_compose_file(path) {
-            let read = ComposeFile::read(&file.text);
+            let read = ComposeFile::parse(&file.text);
             let read = read.map_err(|why| Failure::Machine(format!("{folder}{path}: {why}")))?;
             place.project.services.extend(read.services);
         } else if let Some(path) = path.strip_prefix("system/") {
-            place.system.insert(format!("/{path}"), file);
+            place.system_files.insert(format!("/{path}"), file);
         } else if unloaded::needs_loading(file) {
-            place.reloaded.insert(path, file);
+            place.reloadable_files.insert(path, file);
         }
     }
     if on == On::Local {
@@ -162,8 +162,8 @@ fn docker_hosts<'c>(
 fn from_hosts(plan: &Plan, places: &[DockerHost<'_>], observed: &Observed) -> Drift {
     let mut drift = Drift::default();
     for place in places {
-        let host = place.host.unwrap_or(LOCAL);
-        drift.services += place.project.started().count();
+        let host = place.host.unwrap_or(LOCAL_HOST);
+        drift.services += place.project.started_services().count();
         drift.unreachable.extend(
             observed
                 .unreachable
@@ -244,16 +244,16 @@ pub(crate) fn text(findings: &[Finding]) -> String {
 }
 
 /// The command that fixes drift in the files, the system files and the firewall of hosts.
-fn rollout(plan: &Plan) -> Vec<String> {
+fn rollout_command(plan: &Plan) -> Vec<String> {
     vec![format!("cargo xtask rollout {}", plan.folder)]
 }
 
 /// The first ones, and the number of the others.
 pub(crate) fn abbreviate<T: AsRef<str>>(all: &[T]) -> String {
-    const NAMED: usize = 5;
-    let named: Vec<&str> = all.iter().take(NAMED).map(AsRef::as_ref).collect();
+    const MAX_LISTED: usize = 5;
+    let named: Vec<&str> = all.iter().take(MAX_LISTED).map(AsRef::as_ref).collect();
     let named = named.join(", ");
-    match all.len().saturating_sub(NAMED) {
+    match all.len().saturating_sub(MAX_LISTED) {
         0 => named,
         more => format!("{named} and {more} more"),
     }

@@ -8,7 +8,7 @@ use std::process::Command;
 use lurus_spec::model::public::{bracketed, is_public};
 use lurus_spec::plan::{ExternalClients, Member, Plan};
 
-use crate::system::remote::each;
+use crate::system::remote::parallel_map;
 use crate::system::terminal::WARNING;
 
 /// One instance of an edge, with the first of its domain names that has a route.
@@ -19,7 +19,7 @@ pub(crate) struct EdgeInstance<'p> {
     path: Option<&'p str>,
     port: u16,
     /// The virtual IP addresses that lead to its edge.
-    floating: Vec<IpAddr>,
+    virtual_ips: Vec<IpAddr>,
     /// Otherwise it admits only some networks, or only the PROXY protocol.
     pub(crate) is_open: bool,
 }
@@ -32,8 +32,8 @@ pub(crate) fn edge_instances(plan: &Plan) -> Vec<EdgeInstance<'_>> {
         let mut openings = plan.ingress.iter();
         Some(EdgeInstance {
             member,
-            floating: plan
-                .floating
+            virtual_ips: plan
+                .floating_ips
                 .iter()
                 .filter(|one| one.group == edge.name)
                 .map(|one| one.ip.addr().into())
@@ -63,34 +63,40 @@ enum ProbeResult {
 pub(crate) fn report(plan: &Plan, is_down: impl Fn(&str) -> bool) -> String {
     let entrances = edge_instances(plan);
     let mut requests = BTreeMap::new();
-    for entrance in entrances
+    for edge_instance in entrances
         .iter()
         .filter(|one| !is_down(one.member.host.as_str()))
     {
-        let named = plan.inventory.public_addresses(&entrance.member.host);
+        let named = plan.inventory.public_addresses(&edge_instance.member.host);
         let mut addresses = Vec::from_iter(named.iter().map(|public| public.ip));
         addresses.extend(
-            entrance
-                .floating
+            edge_instance
+                .virtual_ips
                 .iter()
                 .filter(|ip| named.is_empty() || is_public(**ip)),
         );
         if addresses.is_empty() {
-            addresses.push(entrance.member.address.addr().into());
+            addresses.push(edge_instance.member.address.addr().into());
         }
         for ip in addresses {
-            requests.entry((ip, entrance.port)).or_insert(entrance);
+            requests
+                .entry((ip, edge_instance.port))
+                .or_insert(edge_instance);
         }
     }
     let requests = Vec::from_iter(
         requests
             .into_iter()
-            .map(|((ip, _), entrance)| (entrance, ip)),
+            .map(|((ip, _), edge_instance)| (edge_instance, ip)),
     );
-    let answers = each(&requests, |(entrance, ip)| request(entrance, *ip));
+    let answers = parallel_map(&requests, |(edge_instance, ip)| request(edge_instance, *ip));
     let mut lines: Vec<((String, String), Vec<String>)> = Vec::new();
-    for ((entrance, ip), answer) in requests.into_iter().zip(answers) {
-        let url = format!("https://{}{}", entrance.name, entrance.path.unwrap_or("/"));
+    for ((edge_instance, ip), answer) in requests.into_iter().zip(answers) {
+        let url = format!(
+            "https://{}{}",
+            edge_instance.name,
+            edge_instance.path.unwrap_or("/")
+        );
         let sentence = sentence(&url, is_public(ip), &answer);
         match lines.iter_mut().find(|(known, _)| *known == sentence) {
             Some((_, addresses)) => addresses.push(ip.to_string()),
@@ -140,12 +146,12 @@ fn sentence(url: &str, is_public: bool, answer: &ProbeResult) -> (String, String
     }
 }
 
-fn request(entrance: &EdgeInstance<'_>, ip: IpAddr) -> ProbeResult {
-    let EdgeInstance { name, port, .. } = entrance;
-    if !entrance.is_open {
+fn request(edge_instance: &EdgeInstance<'_>, ip: IpAddr) -> ProbeResult {
+    let EdgeInstance { name, port, .. } = edge_instance;
+    if !edge_instance.is_open {
         return ProbeResult::Skipped("the edge admits only some networks or proxies");
     }
-    let Some(path) = entrance.path else {
+    let Some(path) = edge_instance.path else {
         return ProbeResult::Skipped("the edge has only gRPC routes");
     };
     if ip.is_ipv6() && !has_route(ip) {

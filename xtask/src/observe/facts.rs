@@ -14,10 +14,10 @@ use super::capacity::Capacity;
 use super::history::History;
 use super::reply::Replies;
 use crate::backend::runtime::Unready;
-use crate::step::Purpose;
+use crate::step::DowntimePurpose;
 
 /// The name of the Compose file of a host.
-pub(crate) const COMPOSE: &str = "docker-compose.yml";
+pub(crate) const COMPOSE_FILE: &str = "docker-compose.yml";
 
 /// The texts of files, by their paths in a host's folder.
 pub(crate) type Files = Arc<BTreeMap<String, String>>;
@@ -28,11 +28,11 @@ pub(crate) struct HostFacts {
     /// How many seconds its clock is ahead of this machine's.
     pub(crate) clock_skew: i64,
     /// Why root cannot be had; empty if it can.
-    pub(crate) sudo: String,
+    pub(crate) sudo_error: String,
     pub(crate) addresses: Vec<String>,
     pub(crate) exposure: Exposure,
     /// For each certificate that it orders itself, whether browsers can accept the one that it serves.
-    pub(crate) served: BTreeMap<String, bool>,
+    pub(crate) acme_certificates: BTreeMap<String, bool>,
     /// The address from which ssh came, and the port at which it came in.
     pub(crate) connection: Option<(IpAddr, u16)>,
     /// Its processor, as `uname -m` names it.
@@ -40,13 +40,13 @@ pub(crate) struct HostFacts {
     /// The names in its folder of state.
     pub(crate) marks: BTreeSet<String>,
     /// The texts of those that `marks.sh` lists.
-    pub(crate) notes: BTreeMap<String, String>,
+    pub(crate) mark_texts: BTreeMap<String, String>,
     /// Whether it has installed updates that only a reboot applies.
     pub(crate) needs_reboot: bool,
     /// Whether it has booted since an unfinished `reboot` marked it; `None` without that mark.
     pub(crate) booted_since_mark: Option<bool>,
     /// Its running containers that do not belong to the cluster.
-    pub(crate) foreign: Vec<String>,
+    pub(crate) unrelated_containers: Vec<String>,
     /// Members whose containers were made from another folder than the cluster's.
     pub(crate) foreign_containers: BTreeSet<String>,
     /// The volumes of the cluster that are not empty, as its compose file names them.
@@ -73,7 +73,7 @@ pub(crate) struct HostFacts {
     /// Whether that was a command of this user and machine, which has ended.
     pub(crate) is_lock_abandoned: bool,
     /// Members that the rollout before has recreated, if it was not done.
-    pub(crate) renewed: BTreeSet<String>,
+    pub(crate) recreated_members: BTreeSet<String>,
     /// The digest of each line with a secret, by its name.
     pub(crate) secrets: BTreeMap<String, String>,
     /// The digest of each certificate, by its path among the provided files.
@@ -81,21 +81,21 @@ pub(crate) struct HostFacts {
     /// What Docker says about the encryption of its members.
     pub(crate) encryption: String,
     /// What `k3s --version` prints; empty without K3S.
-    pub(crate) k3s: String,
+    pub(crate) k3s_version: String,
     /// The images that K3S has.
     pub(crate) images: Vec<String>,
     /// What rollouts have done for K3S, each with the digest of its files.
-    pub(crate) done: BTreeSet<String>,
+    pub(crate) k3s_done_steps: BTreeSet<String>,
     /// The files that its members were made from.
-    pub(crate) runs: Files,
+    pub(crate) running_files: Files,
     /// If another tool has replaced its files, those that its members had loaded before. They are empty if it has no record of them.
-    pub(crate) applied: Option<Files>,
+    pub(crate) loaded_files: Option<Files>,
     /// The settings that it was deployed with: two during an unfinished rollout, and none if other tools have copied its files.
     pub(crate) settings: BTreeSet<String>,
     /// The settings of interrupted rollouts, which may name hosts that no others do.
     pub(crate) interrupted_settings: BTreeSet<String>,
     /// What unfinished rollouts have installed. Members may have read any of it.
-    pub(crate) attempts: Vec<Files>,
+    pub(crate) attempted_files: Vec<Files>,
     /// The instances that fail their readiness check, and the members whose checks have not answered.
     pub(crate) unready: Unready,
     /// Whether other hosts know that a rotation went on without it.
@@ -103,9 +103,9 @@ pub(crate) struct HostFacts {
     /// Whether an earlier rollout was not done.
     pub(crate) is_unfinished: bool,
     /// The services that its members were made from.
-    pub(crate) before: Arc<ComposeFile>,
+    pub(crate) running_services: Arc<ComposeFile>,
     /// The services that its folder describes now.
-    pub(crate) described: Arc<ComposeFile>,
+    pub(crate) described_services: Arc<ComposeFile>,
     pub(crate) containers: Vec<ObservedContainer>,
     /// The digest of each of these services.
     pub(crate) digests: BTreeMap<String, String>,
@@ -144,16 +144,16 @@ impl Exposure {
 
 impl HostFacts {
     /// The text of a mark; empty if there is none.
-    pub(crate) fn note(&self, name: &str) -> &str {
-        self.notes.get(name).map_or("", |text| text.trim())
+    pub(crate) fn mark_text(&self, name: &str) -> &str {
+        self.mark_texts.get(name).map_or("", |text| text.trim())
     }
 
     /// Why it is out of service.
-    pub(crate) fn out(&self) -> Option<Purpose> {
-        let mark = Hold::Maintenance.mark();
+    pub(crate) fn maintenance_reason(&self) -> Option<DowntimePurpose> {
+        let mark = Hold::Maintenance.marker_name();
         self.marks
             .contains(mark)
-            .then(|| Purpose::read(self.note(mark)))
+            .then(|| DowntimePurpose::parse(self.mark_text(mark)))
     }
 
     /// Whose lock another command has to wait for.
@@ -165,19 +165,19 @@ impl HostFacts {
     pub(crate) fn is_as_described(&self, member: &str) -> bool {
         let mut made = self.containers.iter();
         let made = made.find(|made| made.container.service == member);
-        let service = self.described.services.get(member);
+        let service = self.described_services.services.get(member);
         made.zip(service).is_some_and(|(made, service)| {
             let digest = self.digests.get(member).map(String::as_str);
-            let is_ready = made.container.shortfall(service.kind()).is_none();
-            is_ready && made.differs(service, digest).is_none()
+            let is_ready = made.container.not_ready_reason(service.kind()).is_none();
+            is_ready && made.difference(service, digest).is_none()
         })
     }
 
     /// The containers that should run and do not work, each with its state.
-    pub(crate) fn broken(&self) -> impl Iterator<Item = (&ObservedContainer, String)> {
+    pub(crate) fn broken_containers(&self) -> impl Iterator<Item = (&ObservedContainer, String)> {
         self.containers.iter().filter_map(|made| {
             let own = &made.container;
-            let how = own.shortfall(ServiceKind::Server)?;
+            let how = own.not_ready_reason(ServiceKind::Server)?;
             // An interrupted rollout leaves one that is created or on its way, and the next one starts it.
             (!["exited", "created"].contains(&own.state.as_str()) && own.health != "starting")
                 .then_some((made, how))
@@ -201,27 +201,27 @@ impl HostFacts {
         self.is_unfinished || self.marks.contains("next")
     }
 
-    /// Whether another tool has brought the release of `today` without its migration. Only the first host of a service knows that.
-    pub(crate) fn lacks_migration(&self, service: &Workload, today: &ComposeFile) -> bool {
-        let (Some(applied), Some(first)) = (&self.applied, service.members.first()) else {
+    /// Whether another tool has brought the release of `current` without its migration. Only the first host of a service knows that.
+    pub(crate) fn lacks_migration(&self, service: &Workload, current: &ComposeFile) -> bool {
+        let (Some(applied), Some(first)) = (&self.loaded_files, service.members.first()) else {
             return false;
         };
         let (name, member) = (&service.name, first.name.as_str());
-        let Some(release) = today.services.get(member) else {
+        let Some(release) = current.services.get(member) else {
             return false;
         };
         let previous = applied
-            .get(COMPOSE)
-            .and_then(|text| ComposeFile::read(text).ok());
+            .get(COMPOSE_FILE)
+            .and_then(|text| ComposeFile::parse(text).ok());
         let was_applied = applied.contains_key(&format!("migrate-{name}.sh"))
             && previous.is_some_and(|file| file.services.get(member) == Some(release));
-        let succeeded = self.note(&format!("migrated-{name}"));
+        let succeeded = self.mark_text(&format!("migrated-{name}"));
         let digest = self.digests.get(member);
         !was_applied && !digest.is_some_and(|digest| succeeded.starts_with(digest))
     }
 
     /// Whether a container was made from what this name of an image still means.
-    pub(crate) fn has(&self, image: &str) -> bool {
+    pub(crate) fn has_current_image(&self, image: &str) -> bool {
         self.containers.iter().any(|made| made.image == image)
     }
 
@@ -250,22 +250,22 @@ impl HostFacts {
     }
 
     pub(crate) fn is_ready(&self, member: &str) -> bool {
-        self.runs(member)
+        self.is_running(member)
             && !self.unready.contains_key(member)
             && self
-                .broken()
+                .broken_containers()
                 .all(|(made, _)| made.container.service != member)
     }
 
     /// Whether a member has a container that runs.
-    pub(crate) fn runs(&self, member: &str) -> bool {
+    pub(crate) fn is_running(&self, member: &str) -> bool {
         let mut made = self.containers.iter();
         made.any(|made| made.container.service == member && made.container.state == "running")
     }
 }
 
 /// The digests that `sha256sum` printed, by path without `./`. Other lines, such as errors, are skipped.
-pub(crate) fn sums(text: &str) -> BTreeMap<&str, &str> {
+pub(crate) fn parse_checksums(text: &str) -> BTreeMap<&str, &str> {
     let lines = text.lines().filter_map(|line| line.split_once("  "));
     let sums = lines.filter(|(sum, _)| sum.len() == 64);
     sums.map(|(sum, path)| (path.trim_start_matches("./"), sum))
@@ -289,12 +289,12 @@ mod tests {
     #[test]
     fn a_container_that_never_started_does_not_block_the_next_rollout() {
         let broken = |state: &str| {
-            let containers = ObservedContainer::read(&format!("1\tpg-1\t{state}\t\ti\td\tf"));
+            let containers = ObservedContainer::parse(&format!("1\tpg-1\t{state}\t\ti\td\tf"));
             HostFacts {
                 containers,
                 ..HostFacts::default()
             }
-            .broken()
+            .broken_containers()
             .count()
         };
         assert_eq!(["created", "paused"].map(broken), [0, 1]);

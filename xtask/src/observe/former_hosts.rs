@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::plan::Plan;
-use lurus_spec::settings::resized::recorded;
+use lurus_spec::settings::resized::recorded_values;
 use lurus_spec::settings::{Record, Subject};
 
 use super::facts::HostFacts;
@@ -34,7 +34,7 @@ impl FormerHost {
 }
 
 fn addresses(record: &Record, host: &str) -> BTreeMap<String, String> {
-    let values = recorded(record, &Subject::Host(host.to_owned()), "address").into_iter();
+    let values = recorded_values(record, &Subject::Host(host.to_owned()), "address").into_iter();
     let pairs = values.filter_map(|value| value.split_once(" on "));
     pairs
         .map(|(address, network)| (network.to_owned(), address.to_owned()))
@@ -42,14 +42,14 @@ fn addresses(record: &Record, host: &str) -> BTreeMap<String, String> {
 }
 
 /// The hosts on which the description places something.
-pub(crate) fn in_use(plan: &Plan) -> BTreeSet<&str> {
+pub(crate) fn hosts_in_use(plan: &Plan) -> BTreeSet<&str> {
     let services = plan.host_services.iter().map(|service| &service.member);
     let members = plan.members().map(|(_, member)| member).chain(services);
     members.map(|member| member.host.as_str()).collect()
 }
 
 /// The values of all components' options, item by item. A store may list hosts in other options than `on`.
-fn named_by_components(settings: &str) -> BTreeSet<&str> {
+fn option_values(settings: &str) -> BTreeSet<&str> {
     let values = settings
         .lines()
         .filter_map(|line| line.strip_prefix("component ")?.split_once(" = "));
@@ -65,14 +65,14 @@ pub(crate) fn find<'t>(
     hosts: &BTreeMap<String, HostFacts>,
     settings: impl IntoIterator<Item = &'t String>,
 ) -> Vec<FormerHost> {
-    let in_use = in_use(plan);
+    let in_use = hosts_in_use(plan);
     let mut known: BTreeSet<String> = in_use
         .iter()
         .flat_map(|host| addresses(now, host).into_values())
         .collect();
     let mut found: Vec<FormerHost> = Vec::new();
     for text in settings {
-        let (before, used) = (Record::parse(text), named_by_components(text));
+        let (before, used) = (Record::parse(text), option_values(text));
         for subject in before.subjects() {
             let Subject::Host(name) = subject else {
                 continue;
@@ -113,7 +113,7 @@ pub(crate) fn find<'t>(
             {
                 alias += "-old";
             }
-            let value = |option| recorded(&before, subject, option).pop();
+            let value = |option| recorded_values(&before, subject, option).pop();
             // ~/.ssh/config may lead to the new machine by now.
             let own_address = released_addresses.first().filter(|_| alias != *name);
             let options = [

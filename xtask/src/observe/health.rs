@@ -21,7 +21,7 @@ use crate::observe::{Observer, Query};
 use crate::system::remote::last_line;
 
 /// With less free space, stores refuse writes.
-const FULL_KIB: u64 = 512 * 1024;
+const MIN_FREE_KIB: u64 = 512 * 1024;
 
 /// The questions that show whether a member works.
 const CHECKS: [&str; 2] = ["health", "summary"];
@@ -34,7 +34,7 @@ pub(crate) struct HealthReport<'p> {
     /// Whether each instance passes its readiness check.
     ready: BTreeMap<&'p str, bool>,
     /// What stores say about their members.
-    lists: MemberLists,
+    member_lists: MemberLists,
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -47,18 +47,18 @@ struct Disk<'v> {
 
 impl<'p> HealthReport<'p> {
     /// Lets the hosts run their checks, in one round with these questions.
-    pub(crate) fn ask(
+    pub(crate) fn query(
         observer: &Observer<'p>,
         observed: &'p mut Observed,
-        mut questions: Vec<Query<'p>>,
+        mut queries: Vec<Query<'p>>,
     ) -> Self {
-        questions.extend(MemberLists::queries(observer.plan, |one| {
-            observed.runs(one)
+        queries.extend(MemberLists::queries(observer.plan, |one| {
+            observed.is_running(one)
         }));
-        observer.query_with_health(observed, &questions);
+        observer.query_with_health(observed, &queries);
         let observed = &*observed;
         Self {
-            lists: MemberLists::of(observer.plan, observed, |one| observed.runs(one)),
+            member_lists: MemberLists::of(observer.plan, observed, |one| observed.is_running(one)),
             ..Self::of(observer.plan, observed)
         }
     }
@@ -80,18 +80,14 @@ impl<'p> HealthReport<'p> {
                 .filter_map(|(_, facts)| readiness(&facts.replies))
                 .flatten()
                 .collect(),
-            lists: MemberLists::default(),
+            member_lists: MemberLists::default(),
         }
     }
 
-    /// The lines of all answers to a question, each with its host. [`Self::unanswered`] reports the missing ones.
-    fn lines(&self, question: &str) -> impl Iterator<Item = (&'p str, &'p str)> {
+    /// The lines of all answers to a question, each with its host. [`Self::unanswered_findings`] reports the missing ones.
+    fn lines(&self, query: &str) -> impl Iterator<Item = (&'p str, &'p str)> {
         self.observed.hosts.iter().flat_map(move |(host, facts)| {
-            let lines = facts
-                .replies
-                .output(question)
-                .into_iter()
-                .flat_map(str::lines);
+            let lines = facts.replies.output(query).into_iter().flat_map(str::lines);
             let lines = lines.filter(|line| !line.is_empty());
             lines.map(|line| (host.as_str(), line))
         })
@@ -103,7 +99,7 @@ impl<'p> HealthReport<'p> {
             && !self.observed.unreachable.contains_key(host)
     }
 
-    fn serves(&self, group: &Workload, member: &str) -> bool {
+    fn is_serving(&self, group: &Workload, member: &str) -> bool {
         match group.gate {
             Some(_) => self.ready.get(member) == Some(&true),
             None => self.running.contains_key(member) && !self.is_unresponsive(member),
@@ -111,11 +107,11 @@ impl<'p> HealthReport<'p> {
     }
 
     /// What a running member has said to a question; `None` if it was not asked.
-    fn reply(&self, question: &str, member: &str) -> Option<Reply> {
+    fn reply(&self, query: &str, member: &str) -> Option<Reply> {
         // Clients such as curl and etcdctl have time limits of their own.
         let is_late = |why: &str| why.contains("timed out") || why.contains("deadline exceeded");
         self.running.get(member)?;
-        let (name, mut hosts) = (format!("{question}.{member}"), self.observed.hosts.values());
+        let (name, mut hosts) = (format!("{query}.{member}"), self.observed.hosts.values());
         Some(match hosts.find_map(|facts| facts.replies.reply(&name))? {
             Reply::Failed(why) if is_late(&why) => Reply::Unknown(why),
             reply @ (Reply::Output(_) | Reply::Failed(_) | Reply::Unknown(_)) => reply,
@@ -123,8 +119,8 @@ impl<'p> HealthReport<'p> {
     }
 
     /// Why a running member has failed a question.
-    fn failure(&self, question: &str, member: &str) -> Option<String> {
-        let Reply::Failed(why) = self.reply(question, member)? else {
+    fn failure(&self, query: &str, member: &str) -> Option<String> {
+        let Reply::Failed(why) = self.reply(query, member)? else {
             return None;
         };
         let why = why
@@ -160,7 +156,7 @@ impl<'p> HealthReport<'p> {
     }
 
     /// The hosts that have a virtual IP; `None` if no host has looked.
-    fn holders(&self, address: &str) -> Option<Vec<&str>> {
+    fn vip_holders(&self, address: &str) -> Option<Vec<&str>> {
         let series = format!("virtual_ip_held{{address=\"{address}\"}} ");
         let reports = Vec::from_iter(
             self.lines("probes")
@@ -190,7 +186,10 @@ impl<'p> HealthReport<'p> {
                 ));
             }
         }
-        for Disk { host, mount, .. } in self.disks().iter().filter(|disk| disk.free_kib < FULL_KIB)
+        for Disk { host, mount, .. } in self
+            .disks()
+            .iter()
+            .filter(|disk| disk.free_kib < MIN_FREE_KIB)
         {
             causes.push((
                 format!("the disk {mount} on {host} is full"),
@@ -220,11 +219,11 @@ impl<'p> HealthReport<'p> {
         }
         for address in self
             .plan
-            .floating
+            .floating_ips
             .iter()
             .map(|floating| floating.ip.to_string())
         {
-            match self.holders(&address).as_deref() {
+            match self.vip_holders(&address).as_deref() {
                 Some([]) => causes.push((format!("no host that answers holds {address}"), None)),
                 Some(hosts @ [_, _, ..]) => causes.push((
                     format!("several hosts hold {address}: {}", abbreviate(hosts)),
@@ -265,12 +264,12 @@ impl<'p> HealthReport<'p> {
             message: format!("{host} cannot run its checks: {why}"),
             fix_commands: Vec::new(),
         });
-        self.lists
+        self.member_lists
             .findings
             .iter()
             .cloned()
             .chain(causes)
-            .chain(self.unanswered(is_known))
+            .chain(self.unanswered_findings(is_known))
             .chain(unreachable)
             .collect()
     }
@@ -291,7 +290,7 @@ impl<'p> HealthReport<'p> {
             .collect();
         if answers.is_empty()
             && !self.running.is_empty()
-            && workloads.any(|group| group.internal.firing.is_some())
+            && workloads.any(|group| group.internal.active_alerts_command.is_some())
         {
             return vec!["unknown, because the monitoring does not answer".to_owned()];
         }

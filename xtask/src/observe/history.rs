@@ -6,12 +6,12 @@
 use std::collections::BTreeMap;
 
 use lurus_spec::plan::Plan;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 use serde::{Deserialize, Serialize};
 
 use crate::backend::shell::Shell;
 use crate::repo::commit::{Ancestry, Checkout, Revision};
-use crate::system::remote::each;
+use crate::system::remote::parallel_map;
 
 /// The command whose entries say which commit a host runs.
 pub(crate) const ROLLOUT: &str = "rollout";
@@ -56,15 +56,15 @@ impl History {
     }
 
     /// The history of each of these hosts, or why it does not answer.
-    pub(crate) fn ask(
+    pub(crate) fn fetch(
         plan: &Plan,
         shell: &Shell<'_>,
         hosts: &[&str],
         count: usize,
     ) -> Vec<Result<Self, String>> {
-        let query = quoted(&["sudo", "-n", "sh", "-c", &Self::query(plan, count)]);
-        each(hosts, |host| {
-            let answer = shell.ask(&quoted(&["read_history", host, &query]));
+        let query = shell_line(&["sudo", "-n", "sh", "-c", &Self::query(plan, count)]);
+        parallel_map(hosts, |host| {
+            let answer = shell.query(&shell_line(&["read_history", host, &query]));
             let answer = answer.map_err(|why| format!("{host} does not answer: {why}"))?;
             Ok(Self::read(&answer))
         })
@@ -91,7 +91,7 @@ impl History {
     }
 
     /// The last rollout with its commit. One that failed counts, because its migration or some of its members may have run.
-    pub(crate) fn deployed(&self) -> Option<(&Entry, &Revision)> {
+    pub(crate) fn last_deployment(&self) -> Option<(&Entry, &Revision)> {
         let entry = self.0.iter().rfind(|entry| entry.command == ROLLOUT)?;
         Some((entry, entry.deployment.commit.as_ref()?))
     }
@@ -103,7 +103,7 @@ pub(crate) fn missing_commits<'h>(
     checkout: &Checkout,
     histories: impl IntoIterator<Item = &'h History>,
 ) -> Vec<String> {
-    let deployed = histories.into_iter().filter_map(History::deployed);
+    let deployed = histories.into_iter().filter_map(History::last_deployment);
     let deployed: BTreeMap<_, _> = deployed.map(|both| (&both.1.hash, both)).collect();
     let missing = deployed.into_values().filter_map(|(entry, commit)| {
         let problem = match checkout.contains_after_fetch(commit) {

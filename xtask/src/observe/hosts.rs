@@ -18,7 +18,7 @@ use crate::observe::skipped_hosts;
 use crate::step::Instance;
 
 /// The name of the one host of `local`: this machine.
-pub(crate) const LOCAL: &str = "";
+pub(crate) const LOCAL_HOST: &str = "";
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Observed {
@@ -32,7 +32,7 @@ pub(crate) struct Observed {
     /// Of the volumes that a move copies, as far as their hosts have measured them in time.
     pub(crate) volume_sizes: BTreeMap<String, Size>,
     /// The member list of each store whose members agree on one.
-    pub(crate) lists: BTreeMap<Name, Vec<ListedMember>>,
+    pub(crate) member_lists: BTreeMap<Name, Vec<ListedMember>>,
     /// Whether each store that has no such list, and lacks members, has a quorum.
     pub(crate) quorums: BTreeMap<Name, Answer>,
     /// The servers that a load balancer has drained.
@@ -48,24 +48,23 @@ pub(crate) struct Observed {
 }
 
 impl Observed {
-    pub(crate) fn reply(&self, question: &str, member: &Member) -> Option<&Reply> {
-        self.replies
-            .get(&(question.to_owned(), Instance::of(member)))
+    pub(crate) fn reply(&self, query: &str, member: &Member) -> Option<&Reply> {
+        self.replies.get(&(query.to_owned(), Instance::of(member)))
     }
 
     /// What a member has printed, if its command has succeeded.
-    pub(crate) fn output(&self, question: &str, member: &Member) -> Option<&str> {
-        self.reply(question, member)?.result().ok()
+    pub(crate) fn output(&self, query: &str, member: &Member) -> Option<&str> {
+        self.reply(query, member)?.result().ok()
     }
 
     #[cfg(test)]
-    pub(crate) fn answering<'m>(
-        questions: impl IntoIterator<Item = super::Query<'m>>,
+    pub(crate) fn with_replies<'m>(
+        queries: impl IntoIterator<Item = super::Query<'m>>,
         output: &str,
     ) -> Self {
         let mut observed = Self::default();
-        for question in questions {
-            let key = (question.name, Instance::of(question.member));
+        for query in queries {
+            let key = (query.name, Instance::of(query.member));
             observed
                 .replies
                 .insert(key, Reply::Output(output.to_owned()));
@@ -82,10 +81,10 @@ impl Observed {
 
     /// The running members that are not known to serve, also because a load balancer has drained them.
     pub(crate) fn unready(&self) -> Unready {
-        let asked = self.hosts.values().flat_map(|facts| facts.unready.clone());
+        let reported_unready = self.hosts.values().flat_map(|facts| facts.unready.clone());
         let drained = self.drained.iter().cloned();
         let drained = drained.map(|name| (name, Readiness::Unready));
-        asked.chain(drained).collect()
+        reported_unready.chain(drained).collect()
     }
 
     /// The hosts whose members are unknown, each with the reason.
@@ -110,7 +109,7 @@ impl Observed {
             return Ok(self.states(plan));
         }
         let sentences = unknown.into_iter().map(|(who, why)| {
-            let who = if who == LOCAL { "Docker" } else { who };
+            let who = if who == LOCAL_HOST { "Docker" } else { who };
             format!("{who} does not answer: {why}")
         });
         Err(sentences.collect())
@@ -120,10 +119,12 @@ impl Observed {
     pub(crate) fn states(&self, plan: &Plan) -> States {
         let states = plan.members().filter_map(|(group, member)| {
             let state = match &self.ready_pods {
-                Some(ready) => member_state::of_pod(group, ready.as_ref().ok()?),
-                None => {
-                    member_state::of_container(self.machine(member.host.as_str())?, group, member)
-                }
+                Some(ready) => member_state::pod_state(group, ready.as_ref().ok()?),
+                None => member_state::container_state(
+                    self.machine(member.host.as_str())?,
+                    group,
+                    member,
+                ),
             };
             Some((member.name.to_string(), state?))
         });
@@ -161,7 +162,7 @@ impl Observed {
         self.hosts
             .get(name)
             .or_else(previous)
-            .or_else(|| self.hosts.get(LOCAL))
+            .or_else(|| self.hosts.get(LOCAL_HOST))
     }
 
     /// Whether a host of earlier settings is still called so. It is not if a described host has its addresses.
@@ -236,17 +237,17 @@ impl Observed {
 
     /// The settings that unfinished rollouts have installed.
     pub(crate) fn attempted_settings(&self) -> Vec<Record> {
-        let attempts = self.hosts.values().flat_map(|facts| &facts.attempts);
+        let attempts = self.hosts.values().flat_map(|facts| &facts.attempted_files);
         let texts = BTreeSet::from_iter(attempts.filter_map(|files| files.get(NAME)));
         texts.into_iter().map(|text| Record::parse(text)).collect()
     }
 
     /// On K3S, controllers keep every member running.
-    pub(crate) fn runs(&self, member: &Member) -> bool {
+    pub(crate) fn is_running(&self, member: &Member) -> bool {
         self.ready_pods.is_some()
             || self
                 .machine(member.host.as_str())
-                .is_some_and(|facts| facts.runs(member.name.as_str()))
+                .is_some_and(|facts| facts.is_running(member.name.as_str()))
     }
 
     pub(crate) fn is_ready(&self, member: &Member) -> bool {
@@ -262,7 +263,10 @@ impl Observed {
     /// Whether a finished rollout has deployed it on its host.
     pub(crate) fn is_established(&self, member: &Member) -> bool {
         self.machine(member.host.as_str()).is_some_and(|facts| {
-            facts.before.services.contains_key(member.name.as_str())
+            facts
+                .running_services
+                .services
+                .contains_key(member.name.as_str())
                 && !facts.marks.contains("first")
         })
     }

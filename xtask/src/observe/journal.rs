@@ -8,19 +8,19 @@ use camino::{Utf8Path, Utf8PathBuf};
 use lurus_spec::plan::Plan;
 use lurus_spec::plan::automation::Values;
 use lurus_spec::targets::hosts::holds::Hold;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 use serde::{Deserialize, Serialize};
 
 use super::facts::HostFacts;
 use super::hosts::Observed;
-use super::observer::LOCAL_STATE;
+use super::observer::LOCAL_STATE_DIR;
 use crate::system::remote::Root;
 use crate::system::target::On;
 
 /// The files in a host's folder of state.
-pub(crate) const FILE: &str = Hold::Restore.mark();
-pub(crate) const ABANDONED: &str = Hold::AbandonedRestore.mark();
-pub(crate) const ENDED: &str = "procedures-ended";
+pub(crate) const JOURNAL_FILE: &str = Hold::Restore.marker_name();
+pub(crate) const ABANDONED_FILE: &str = Hold::AbandonedRestore.marker_name();
+pub(crate) const ENDED_FILE: &str = "procedures-ended";
 
 /// The values of the guard that `rollout --start-empty` leaves: the store, and the members that use it.
 const EMPTY_STORE: &str = "empty-store";
@@ -84,13 +84,13 @@ impl Journal {
     }
 
     /// The members that such a guard keeps stopped.
-    pub(crate) fn clients(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn stopped_clients(&self) -> impl Iterator<Item = &str> {
         let names = self.values.get(CLIENTS).into_iter();
         names.flat_map(|names| names.split(' '))
     }
 
     /// Whether it is a run of this procedure, perhaps to another time.
-    pub(crate) fn is_of(&self, id: &str, title: &str) -> bool {
+    pub(crate) fn is_run_of(&self, id: &str, title: &str) -> bool {
         !id.is_empty() && self.id == id || self.title == title
     }
 
@@ -167,11 +167,11 @@ pub(crate) struct Journals {
     /// The hosts that are up.
     pub(crate) hosts: Vec<String>,
     /// The others and those in maintenance, each with a sentence.
-    pub(crate) absent: Vec<(String, String)>,
+    pub(crate) absent_hosts: Vec<(String, String)>,
     /// Who has the lock.
-    pub(crate) holder: Option<String>,
+    pub(crate) lock_holder: Option<String>,
     /// The hosts to which a rollout has brought files.
-    pub(crate) deployed: BTreeSet<String>,
+    pub(crate) deployed_hosts: BTreeSet<String>,
     /// The hosts that a rotation has left out.
     pub(crate) skipped_hosts: BTreeSet<String>,
     pub(crate) unfinished: Option<Journal>,
@@ -182,18 +182,18 @@ pub(crate) struct Journals {
 
 /// The state of a cluster on `local`. `root` is the folder with `generated`.
 pub(crate) fn local_folder(root: &Utf8Path, cluster: &str) -> Utf8PathBuf {
-    root.join(LOCAL_STATE).join(cluster)
+    root.join(LOCAL_STATE_DIR).join(cluster)
 }
 
 impl Journals {
     pub(crate) fn of(plan: &Plan, on: On, observed: &Observed) -> Result<Self, String> {
         let mut all = Self {
             folder: match on {
-                On::Local => format!("{LOCAL_STATE}/{}", plan.folder),
+                On::Local => format!("{LOCAL_STATE_DIR}/{}", plan.folder),
                 On::Hosts | On::K3s => Hosts::state_folder(plan),
             },
             hosts: observed.hosts.keys().cloned().collect(),
-            holder: observed
+            lock_holder: observed
                 .hosts
                 .values()
                 .find_map(HostFacts::lock_holder)
@@ -202,14 +202,17 @@ impl Journals {
             ..Self::default()
         };
         for (host, why) in &observed.unreachable {
-            all.absent
+            all.absent_hosts
                 .push((host.clone(), format!("{host} does not answer: {why}")));
         }
         let (mut copies, mut ended) = (Vec::<Journal>::new(), BTreeSet::new());
         for (host, facts) in &observed.hosts {
-            for (file, list) in [(FILE, &mut copies), (ABANDONED, &mut all.abandoned)] {
+            for (file, list) in [
+                (JOURNAL_FILE, &mut copies),
+                (ABANDONED_FILE, &mut all.abandoned),
+            ] {
                 for json in facts
-                    .note(file)
+                    .mark_text(file)
                     .lines()
                     .filter(|line| line.starts_with('{'))
                 {
@@ -218,19 +221,19 @@ impl Journals {
                     })?);
                 }
             }
-            ended.extend(facts.note(ENDED).lines());
+            ended.extend(facts.mark_text(ENDED_FILE).lines());
             if facts.marks.contains("brought") {
-                all.deployed.insert(host.clone());
+                all.deployed_hosts.insert(host.clone());
             }
-            if facts.out().is_some() {
-                all.absent
+            if facts.maintenance_reason().is_some() {
+                all.absent_hosts
                     .push((host.clone(), format!("{host} is in maintenance")));
             }
         }
         let attempts = observed
             .hosts
             .values()
-            .map(|facts| facts.note("first-attempt"));
+            .map(|facts| facts.mark_text("first-attempt"));
         let attempts = attempts.filter_map(|json| serde_json::from_str::<Attempt>(json).ok());
         all.attempt = attempts.max_by_key(|attempt| attempt.began);
         // A host that was down has missed the later steps, or the end.
@@ -261,17 +264,17 @@ impl Journals {
     pub(crate) fn line(&self, host: &str, word: &str) -> String {
         let script = include_str!("journal.sh");
         match host {
-            "" => quoted(&[
+            "" => shell_line(&[
                 "sh",
                 "-ec",
                 script,
                 "sh",
                 &self.folder,
                 word,
-                FILE,
-                ABANDONED,
+                JOURNAL_FILE,
+                ABANDONED_FILE,
             ]),
-            _ => Root(host).script(script, &[&self.folder, word, FILE, ABANDONED]),
+            _ => Root(host).script(script, &[&self.folder, word, JOURNAL_FILE, ABANDONED_FILE]),
         }
     }
 }

@@ -10,8 +10,8 @@ use super::reply::Reply;
 use crate::backend::answer::Answer;
 use crate::system::remote::last_line;
 
-const LIST: &str = "list";
-const QUORUM: &str = "quorum";
+const LIST_QUERY: &str = "list";
+const QUORUM_QUERY: &str = "quorum";
 
 /// The groups that keep a list.
 pub(crate) fn stores(plan: &Plan) -> impl Iterator<Item = (&Workload, &MemberList)> {
@@ -37,13 +37,13 @@ pub(crate) fn queries<'m>(
     for &member in running {
         if let Some(commands) = group.membership.list.as_ref() {
             let args = commands.list.iter().cloned().map(Text::from);
-            questions.push(Query::new(LIST, member, args.collect()).repeated());
+            questions.push(Query::new(LIST_QUERY, member, args.collect()).with_retry());
         }
-        if with_quorum && let Some(args) = &group.membership.has_quorum {
+        if with_quorum && let Some(args) = &group.membership.quorum_check {
             questions.push(
-                Query::new(QUORUM, member, args.clone())
-                    .within(60)
-                    .repeated(),
+                Query::new(QUORUM_QUERY, member, args.clone())
+                    .with_timeout(60)
+                    .with_retry(),
             );
         }
     }
@@ -56,8 +56,10 @@ pub(crate) fn lists(
     commands: &MemberList,
     members: &[&Member],
 ) -> Vec<Vec<ListedMember>> {
-    let answers = members.iter().filter_map(|one| observed.output(LIST, one));
-    let mut lists = Vec::from_iter(answers.map(commands.read));
+    let answers = members
+        .iter()
+        .filter_map(|one| observed.output(LIST_QUERY, one));
+    let mut lists = Vec::from_iter(answers.map(commands.parse));
     for list in &mut lists {
         list.sort();
     }
@@ -68,7 +70,7 @@ pub(crate) fn lists(
 }
 
 /// Whether an entry is that of a member on a host. An entry has no name before its first start.
-pub(crate) fn is_of(entry: &ListedMember, member: &Member) -> bool {
+pub(crate) fn is_entry_of(entry: &ListedMember, member: &Member) -> bool {
     let has_name = entry.name.is_empty() || entry.name == member.name.as_str();
     has_name && entry.addresses.contains(&member.address.to_string())
 }
@@ -84,7 +86,7 @@ pub(crate) fn label(entry: &ListedMember) -> String {
 }
 
 /// The command that makes a survivor a cluster of its own.
-pub(crate) fn recovery(plan: &Plan, group: &Workload, survivor: &Member) -> Option<String> {
+pub(crate) fn recovery_command(plan: &Plan, group: &Workload, survivor: &Member) -> Option<String> {
     let args = group.membership.recover.as_ref()?;
     let args = args.replace(Membership::NAME, survivor.name.as_str());
     Some(format!("cargo xtask run {} {args} --on hosts", plan.folder))
@@ -94,7 +96,7 @@ pub(crate) fn recovery(plan: &Plan, group: &Workload, survivor: &Member) -> Opti
 pub(crate) fn quorum(observed: &Observed, group: &Workload) -> Option<Answer> {
     let mut answer = None;
     for member in &group.members {
-        match observed.reply(QUORUM, member) {
+        match observed.reply(QUORUM_QUERY, member) {
             Some(Reply::Output(_)) => return Some(Answer::Yes),
             Some(Reply::Unknown(text)) => {
                 answer = Some(Answer::Unknown(match last_line(text) {

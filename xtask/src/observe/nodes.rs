@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lurus_spec::targets::k3s::{K3s, Node, listed};
+use lurus_spec::targets::k3s::{K3s, Node, parse_object_list};
 use serde_json::Value;
 
 /// A node, as Kubernetes has it.
@@ -28,13 +28,13 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// The line whose answer [`read`](Self::read) takes.
     pub(crate) fn line() -> String {
-        format!("kubectl get nodes -o json && {}", K3s::dns_state())
+        format!("kubectl get nodes -o json && {}", K3s::dns_state_command())
     }
 
     pub(crate) fn read(answer: &str) -> Result<Self, String> {
         let mut cluster = Self::default();
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        for object in listed(answer)? {
+        for object in parse_object_list(answer)? {
             let (metadata, spec) = (&object["metadata"], &object["spec"]);
             let status = |list: &str, kind: &str, field: &str| {
                 let mut all = object["status"][list].as_array().into_iter().flatten();

@@ -9,29 +9,29 @@ use std::io::Write as _;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Index, Plan};
 use lurus_spec::targets::hosts::queries::Queries;
-use lurus_spec::targets::hosts::quoted;
-use lurus_spec::targets::k3s::{K3s, listed};
+use lurus_spec::targets::hosts::shell_line;
+use lurus_spec::targets::k3s::{K3s, parse_object_list};
 use lurus_spec::targets::local::Local;
 use tempfile::NamedTempFile;
 
 use super::alerts::Alerts;
 use super::facts::HostFacts;
-use super::facts::read::is_in_doubt;
+use super::facts::read::needs_retry;
 use super::former_hosts;
-use super::hosts::{LOCAL, Observed};
-use super::query::{ALERTS, DRAINED, Query, ROLE};
+use super::hosts::{LOCAL_HOST, Observed};
+use super::query::{ALERTS_QUERY, DRAINED_QUERY, Query, ROLE_QUERY};
 use super::reply::{Replies, Reply};
 use super::topic::{self, Topic};
 use crate::backend::answer::Answer;
 use crate::backend::runtime::RunQuery;
 use crate::backend::shell::Shell;
 use crate::step::Instance;
-use crate::system::remote::{self, each};
+use crate::system::remote::{self, parallel_map};
 use crate::system::target::On;
 use crate::system::terminal::{WARNING, eprint};
 
 /// The folders of state on `local`, one for each cluster.
-pub(crate) const LOCAL_STATE: &str = "target/lurus/procedures";
+pub(crate) const LOCAL_STATE_DIR: &str = "target/lurus/procedures";
 
 /// Runs its input as root. Only a second try tells a refusal of sudo from a failure of the script.
 const AS_ROOT: &str = concat!(
@@ -44,27 +44,27 @@ const ENDED_EARLY: &str = "its shell has ended early; if a startup file such as 
 
 pub(crate) struct Observer<'a> {
     pub(super) plan: &'a Plan,
-    pub(super) on: On,
-    pub(super) run: Box<RunQuery<'a>>,
+    pub(super) target: On,
+    pub(super) runner: Box<RunQuery<'a>>,
     hosts: BTreeSet<String>,
     /// The Compose file of `local`.
-    file: String,
+    compose_file: String,
 }
 
 impl<'a> Observer<'a> {
     pub(crate) fn new(plan: &'a Plan, on: On, shell: &'a Shell<'a>) -> Self {
-        Self::with_runner(plan, on, |line| shell.ask(line))
+        Self::with_runner(plan, on, |line| shell.query(line))
     }
 
     /// With a function that runs a line in the root of the repository.
     pub(crate) fn with_runner(
         plan: &'a Plan,
-        on: On,
+        target: On,
         run: impl Fn(&str) -> Result<String, String> + Sync + 'a,
     ) -> Self {
-        let hosts = match on {
-            On::Local => [LOCAL.to_owned()].into(),
-            On::Hosts => former_hosts::in_use(plan)
+        let hosts = match target {
+            On::Local => [LOCAL_HOST.to_owned()].into(),
+            On::Hosts => former_hosts::hosts_in_use(plan)
                 .into_iter()
                 .map(str::to_owned)
                 .collect(),
@@ -72,39 +72,39 @@ impl<'a> Observer<'a> {
         };
         Self {
             plan,
-            on,
-            run: Box::new(run),
+            target,
+            runner: Box::new(run),
             hosts,
-            file: Local::file(plan),
+            compose_file: Local::root_compose_file(plan),
         }
     }
 
-    pub(crate) fn without(mut self, hosts: &[String]) -> Self {
+    pub(crate) fn without_hosts(mut self, hosts: &[String]) -> Self {
         self.hosts.retain(|host| !hosts.contains(host));
         self
     }
 
     /// These hosts in place of the described ones. `local` has only this machine.
-    pub(crate) fn only<'h>(mut self, hosts: impl IntoIterator<Item = &'h str>) -> Self {
-        if self.on != On::Local {
+    pub(crate) fn with_hosts<'h>(mut self, hosts: impl IntoIterator<Item = &'h str>) -> Self {
+        if self.target != On::Local {
             self.hosts = hosts.into_iter().map(str::to_owned).collect();
         }
         self
     }
 
     pub(crate) fn with_compose_file(mut self, file: &str) -> Self {
-        file.clone_into(&mut self.file);
+        file.clone_into(&mut self.compose_file);
         self
     }
 
     /// The first round: what the hosts have.
     pub(crate) fn observe(&self, topics: &[Topic<'_>]) -> Observed {
         let hosts = Vec::from_iter(self.hosts.iter().map(String::as_str));
-        remote::mind_jump_hosts(&hosts);
+        remote::detect_jump_hosts(&hosts);
         let mut observed = Observed::default();
         for (host, answer) in hosts
             .iter()
-            .zip(each(&hosts, |host| self.facts(host, topics)))
+            .zip(parallel_map(&hosts, |host| self.facts(host, topics)))
         {
             match answer {
                 Ok(facts) => drop(observed.hosts.insert((*host).to_owned(), facts)),
@@ -115,7 +115,7 @@ impl<'a> Observer<'a> {
         for (host, facts) in &mut observed.hosts {
             facts.has_missed_rotation = behind.contains(host);
         }
-        if self.on == On::K3s && wants_containers(topics) {
+        if self.target == On::K3s && wants_containers(topics) {
             observed.ready_pods = Some(self.ready_pods());
         }
         observed
@@ -124,42 +124,46 @@ impl<'a> Observer<'a> {
     /// The same of one machine, described or not.
     pub(crate) fn facts(&self, host: &str, topics: &[Topic<'_>]) -> Result<HostFacts, String> {
         let plan = self.plan;
-        if self.on == On::Local {
+        if self.target == On::Local {
             let mut replies = Replies::default();
             if wants_containers(topics) {
-                replies = Replies::read(&(self.run)(&Local::state(plan, &self.file))?);
+                replies = Replies::read(&(self.runner)(&Local::state_command(
+                    plan,
+                    &self.compose_file,
+                ))?);
             }
-            let marks = quoted(&["marks", &format!("{LOCAL_STATE}/{}", plan.folder)]);
-            replies.insert("marks", (self.run)(&(topic::marks() + &marks))?);
+            let marks = shell_line(&["marks", &format!("{LOCAL_STATE_DIR}/{}", plan.folder)]);
+            replies.insert("marks", (self.runner)(&(topic::marks_function() + &marks))?);
             return HostFacts::read(plan, host, replies);
         }
-        let questions = topic::queries(plan, self.on, host, topics);
-        let mut replies = self.call(host, &questions)?;
+        let queries = topic::queries(plan, self.target, host, topics);
+        let mut replies = self.call(host, &queries)?;
         // `status` refuses nothing, and must not keep an operator waiting.
         let is_report = topics.iter().any(|topic| matches!(topic, Topic::Drift(_)));
-        if !is_report && is_in_doubt(&replies) {
-            replies = self.call(host, &questions)?.or(replies);
+        if !is_report && needs_retry(&replies) {
+            replies = self.call(host, &queries)?.with_fallback(replies);
         }
         let facts = HostFacts::read(plan, host, replies)?;
         // Whoever asks about the system is about to set it up, and explains how to become root.
-        if facts.sudo.is_empty() || topics.iter().any(|topic| matches!(topic, Topic::System)) {
+        if facts.sudo_error.is_empty() || topics.iter().any(|topic| matches!(topic, Topic::System))
+        {
             Ok(facts)
         } else {
-            Err(facts.sudo)
+            Err(facts.sudo_error)
         }
     }
 
-    fn call(&self, host: &str, questions: &Queries<'_>) -> Result<Replies, String> {
+    fn call(&self, host: &str, queries: &Queries<'_>) -> Result<Replies, String> {
         let script = NamedTempFile::new().and_then(|mut file| {
             file.write_all(b"export connection=\"$2\"\n")?;
-            file.write_all(questions.script().as_bytes())?;
+            file.write_all(queries.script().as_bytes())?;
             Ok(file)
         });
         let script = script
             .map_err(|error| format!("no file can be created in this machine's TMPDIR: {error}"))?;
-        let ssh = quoted(&["ssh", host, AS_ROOT]);
-        let input = quoted(&[&script.path().to_string_lossy()]);
-        let replies = Replies::read(&(self.run)(&format!("{ssh} < {input}"))?);
+        let ssh = shell_line(&["ssh", host, AS_ROOT]);
+        let input = shell_line(&[&script.path().to_string_lossy()]);
+        let replies = Replies::read(&(self.runner)(&format!("{ssh} < {input}"))?);
         if replies.get("clock").or(replies.get("sudo")).is_none() {
             return Err(ENDED_EARLY.to_owned());
         }
@@ -168,11 +172,11 @@ impl<'a> Observer<'a> {
 
     fn ready_pods(&self) -> Result<BTreeMap<String, u64>, String> {
         let space = self.plan.identity().project();
-        let answer = (self.run)(&format!(
+        let answer = (self.runner)(&format!(
             "kubectl -n {space} get deployments,statefulsets -o json"
         ))?;
         let mut ready: BTreeMap<String, u64> = BTreeMap::new();
-        for controller in listed(&answer)? {
+        for controller in parse_object_list(&answer)? {
             let group = &controller["metadata"]["labels"]["app.kubernetes.io/name"];
             let group = group.as_str().unwrap_or_default().to_owned();
             let available = controller["status"]["availableReplicas"].as_u64();
@@ -183,14 +187,14 @@ impl<'a> Observer<'a> {
     }
 
     /// A further round: what members say. Warns of roles, alerts and drains that stay unknown.
-    pub(crate) fn ask(&self, observed: &mut Observed, questions: &[Query<'_>]) {
-        let mut round = |questions: &[Query<'_>]| match self.on {
-            On::Hosts => self.query_hosts(observed, questions, false),
-            On::Local | On::K3s => each(questions, |question| self.query_member(question)),
+    pub(crate) fn query(&self, observed: &mut Observed, queries: &[Query<'_>]) {
+        let mut round = |queries: &[Query<'_>]| match self.target {
+            On::Hosts => self.query_hosts(observed, queries, false),
+            On::Local | On::K3s => parallel_map(queries, |query| self.query_member(query)),
         };
-        let mut replies = round(questions);
-        let all = questions.iter().zip(&mut replies);
-        let open = all.filter(|(one, reply)| one.is_repeated && matches!(reply, Reply::Unknown(_)));
+        let mut replies = round(queries);
+        let all = queries.iter().zip(&mut replies);
+        let open = all.filter(|(one, reply)| one.is_retried && matches!(reply, Reply::Unknown(_)));
         let (again, unknown): (Vec<_>, Vec<_>) =
             open.map(|(one, reply)| (one.clone(), reply)).unzip();
         if !again.is_empty() {
@@ -198,44 +202,44 @@ impl<'a> Observer<'a> {
                 *reply = second;
             }
         }
-        self.record(observed, questions, replies);
+        self.record(observed, queries, replies);
     }
 
     /// The same, while each host also runs its checks and probes.
-    pub(super) fn query_with_health(&self, observed: &mut Observed, questions: &[Query<'_>]) {
-        let replies = self.query_hosts(observed, questions, true);
-        self.record(observed, questions, replies);
+    pub(super) fn query_with_health(&self, observed: &mut Observed, queries: &[Query<'_>]) {
+        let replies = self.query_hosts(observed, queries, true);
+        self.record(observed, queries, replies);
     }
 
     fn query_hosts(
         &self,
         observed: &mut Observed,
-        questions: &[Query<'_>],
-        with_vitals: bool,
+        queries: &[Query<'_>],
+        with_health: bool,
     ) -> Vec<Reply> {
         let (index, dead) = (
             Index::of(self.plan),
             BTreeSet::from_iter(observed.unreachable.keys().cloned()),
         );
-        let mut hosts = BTreeSet::from_iter(questions.iter().map(|one| one.member.host.as_str()));
-        if with_vitals {
+        let mut hosts = BTreeSet::from_iter(queries.iter().map(|one| one.member.host.as_str()));
+        if with_health {
             hosts.extend(self.hosts.iter().map(String::as_str));
         }
         hosts.retain(|host| !dead.contains(*host));
         let calls = Vec::from_iter(hosts.into_iter().map(|host| {
-            let mut call = Queries::to(self.plan, host);
-            call.define(include_str!("members.sh"));
-            let numbered = questions.iter().enumerate();
-            for (number, question) in numbered.filter(|(_, one)| one.member.host.as_str() == host) {
-                let command = call.inside(&index, question.member, &question.args);
-                let command = match question.name.as_str() {
-                    ROLE => format!("yes_or_no {command}"),
-                    ALERTS => format!("patiently {command}"),
+            let mut call = Queries::for_host(self.plan, host);
+            call.define_functions(include_str!("members.sh"));
+            let numbered = queries.iter().enumerate();
+            for (number, query) in numbered.filter(|(_, one)| one.member.host.as_str() == host) {
+                let command = call.exec_in_member(&index, query.member, &query.args);
+                let command = match query.name.as_str() {
+                    ROLE_QUERY => format!("yes_or_no {command}"),
+                    ALERTS_QUERY => format!("patiently {command}"),
                     _ => command,
                 };
-                call.add_with_timeout(&number.to_string(), question.seconds, &command);
+                call.add_with_timeout(&number.to_string(), query.timeout_seconds, &command);
             }
-            if with_vitals {
+            if with_health {
                 call.add_health(&index, &dead);
             }
             (host, call)
@@ -243,15 +247,15 @@ impl<'a> Observer<'a> {
         let mut answers = BTreeMap::new();
         for ((host, _), answer) in calls
             .iter()
-            .zip(each(&calls, |(host, call)| self.call(host, call)))
+            .zip(parallel_map(&calls, |(host, call)| self.call(host, call)))
         {
             match answer {
                 Ok(replies) => drop(answers.insert(*host, replies)),
                 Err(why) => drop(observed.unreachable.insert((*host).to_owned(), why)),
             }
         }
-        let replies = questions.iter().enumerate().map(|(number, question)| {
-            let host = question.member.host.as_str();
+        let replies = queries.iter().enumerate().map(|(number, query)| {
+            let host = query.member.host.as_str();
             match answers.get_mut(host) {
                 Some(replies) => replies.take(&number.to_string()),
                 None => Reply::Unknown(observed.unreachable[host].clone()),
@@ -266,49 +270,49 @@ impl<'a> Observer<'a> {
         replies
     }
 
-    fn line(&self, question: &Query<'_>) -> Option<String> {
-        self.on
+    fn line(&self, query: &Query<'_>) -> Option<String> {
+        self.target
             .target()
-            .query_command(self.plan, question.member, &question.args)
+            .query_command(self.plan, query.member, &query.args)
     }
 
     /// Without ssh, a call for each question costs nothing more.
-    fn query_member(&self, question: &Query<'_>) -> Reply {
-        let Some(line) = self.line(question) else {
+    fn query_member(&self, query: &Query<'_>) -> Reply {
+        let Some(line) = self.line(query) else {
             return Reply::Unknown("it cannot be asked".to_owned());
         };
-        let line = match question.name.as_str() {
-            ROLE => Answer::probe_line(&line),
-            ALERTS => quoted(&["query", &line]),
+        let line = match query.name.as_str() {
+            ROLE_QUERY => Answer::probe_line(&line),
+            ALERTS_QUERY => shell_line(&["query", &line]),
             _ => line,
         };
-        (self.run)(&line).map_or_else(Reply::Unknown, Reply::Output)
+        (self.runner)(&line).map_or_else(Reply::Unknown, Reply::Output)
     }
 
-    fn record(&self, observed: &mut Observed, questions: &[Query<'_>], replies: Vec<Reply>) {
+    fn record(&self, observed: &mut Observed, queries: &[Query<'_>], replies: Vec<Reply>) {
         let mut monitors = Vec::new();
-        for (question, reply) in questions.iter().zip(replies) {
-            let name = &question.member.name;
-            match (question.name.as_str(), reply.result()) {
-                (ROLE, result) => {
+        for (query, reply) in queries.iter().zip(replies) {
+            let name = &query.member.name;
+            match (query.name.as_str(), reply.result()) {
+                (ROLE_QUERY, result) => {
                     let answer = Answer::parse(result);
                     if let Answer::Unknown(why) = &answer {
                         warn(&format!("cannot tell whether {name} is the primary: {why}"));
                     }
                     observed.roles.insert(name.to_string(), answer);
                 }
-                (DRAINED, Ok(text)) => {
+                (DRAINED_QUERY, Ok(text)) => {
                     let servers = text.lines().filter(|line| line.parse::<Name>().is_ok());
                     observed.drained.extend(servers.map(str::to_owned));
                 }
-                (DRAINED, Err(why)) => {
+                (DRAINED_QUERY, Err(why)) => {
                     warn(&format!(
                         "cannot tell whether a load balancer has instances drained: {why}"
                     ));
                 }
-                (ALERTS, _) => monitors.extend(self.line(question).zip(Some(reply))),
+                (ALERTS_QUERY, _) => monitors.extend(self.line(query).zip(Some(reply))),
                 (other, _) => {
-                    let key = (other.to_owned(), Instance::of(question.member));
+                    let key = (other.to_owned(), Instance::of(query.member));
                     observed.replies.insert(key, reply);
                 }
             }

@@ -2,9 +2,9 @@
 
 use lurus_spec::plan::{Member, Plan, Text, Workload};
 
-pub(super) const ROLE: &str = "role";
-pub(super) const ALERTS: &str = "alerts";
-pub(super) const DRAINED: &str = "drained";
+pub(super) const ROLE_QUERY: &str = "role";
+pub(super) const ALERTS_QUERY: &str = "alerts";
+pub(super) const DRAINED_QUERY: &str = "drained";
 
 #[derive(Clone)]
 pub(crate) struct Query<'m> {
@@ -13,8 +13,8 @@ pub(crate) struct Query<'m> {
     pub(crate) member: &'m Member,
     pub(super) args: Vec<Text>,
     /// Its time limit on hosts.
-    pub(super) seconds: u64,
-    pub(super) is_repeated: bool,
+    pub(super) timeout_seconds: u64,
+    pub(super) is_retried: bool,
 }
 
 impl<'m> Query<'m> {
@@ -23,18 +23,21 @@ impl<'m> Query<'m> {
             name: name.to_owned(),
             member,
             args,
-            seconds: 30,
-            is_repeated: false,
+            timeout_seconds: 30,
+            is_retried: false,
         }
     }
 
-    pub(crate) fn within(self, seconds: u64) -> Self {
-        Self { seconds, ..self }
+    pub(crate) fn with_timeout(self, timeout_seconds: u64) -> Self {
+        Self {
+            timeout_seconds,
+            ..self
+        }
     }
 
     /// Asks it once more if it gets no answer, because that would refuse a change.
-    pub(crate) fn repeated(mut self) -> Self {
-        self.is_repeated = true;
+    pub(crate) fn with_retry(mut self) -> Self {
+        self.is_retried = true;
         self
     }
 
@@ -43,30 +46,31 @@ impl<'m> Query<'m> {
         members: impl IntoIterator<Item = (&'m Workload, &'m Member)>,
     ) -> Vec<Self> {
         let members = members.into_iter();
-        let questions =
-            members.filter_map(|(group, one)| Some(Self::new(ROLE, one, group.leads.clone()?)));
-        questions.map(|question| question.within(60)).collect()
+        let queries = members
+            .filter_map(|(group, one)| Some(Self::new(ROLE_QUERY, one, group.leads.clone()?)));
+        queries.map(|query| query.with_timeout(60)).collect()
     }
 
     /// Which critical alerts fire.
     pub(crate) fn alerts(plan: &'m Plan, runs: impl Fn(&Member) -> bool) -> Vec<Self> {
         let members = plan.members().filter(|(_, one)| runs(one));
-        let questions = members
-            .filter_map(|(group, one)| Some(Self::new(ALERTS, one, group.alerts_command.clone()?)));
-        questions.collect()
+        let queries = members.filter_map(|(group, one)| {
+            Some(Self::new(ALERTS_QUERY, one, group.alerts_command.clone()?))
+        });
+        queries.collect()
     }
 
     /// Which servers the load balancers have drained.
     pub(crate) fn drained(plan: &'m Plan, runs: impl Fn(&Member) -> bool) -> Vec<Self> {
         let members = plan.members().filter(|(_, one)| runs(one));
-        let questions = members.filter_map(|(group, one)| {
+        let queries = members.filter_map(|(group, one)| {
             Some(Self::new(
-                DRAINED,
+                DRAINED_QUERY,
                 one,
-                literal(&group.draining.as_ref()?.list),
+                literal(&group.draining.as_ref()?.list_drained),
             ))
         });
-        questions.map(Self::repeated).collect()
+        queries.map(Self::with_retry).collect()
     }
 }
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use lurus_spec::targets::compose::queries::exit_codes_and_answers;
+use lurus_spec::targets::compose::queries::parse_exit_codes_and_outputs;
 
-use crate::backend::answer::is_unanswered;
+use crate::backend::answer::is_inconclusive;
 use crate::system::remote::last_line;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,7 +21,7 @@ impl Reply {
     pub(crate) fn new(code: Option<i32>, printed: String) -> Self {
         match code {
             Some(0) => Self::Output(printed),
-            _ if is_unanswered(code, &printed) => Self::Unknown(printed),
+            _ if is_inconclusive(code, &printed) => Self::Unknown(printed),
             _ => Self::Failed(printed),
         }
     }
@@ -41,11 +41,11 @@ pub(crate) struct Replies(BTreeMap<String, (i32, String)>);
 
 impl Replies {
     pub(crate) fn read(text: &str) -> Self {
-        let all = exit_codes_and_answers(text).into_iter();
-        let all = all.map(|(name, code, said)| {
+        let all = parse_exit_codes_and_outputs(text).into_iter();
+        let all = all.map(|(name, code, output)| {
             (
                 name.to_owned(),
-                (code, said.trim_end_matches('\n').to_owned()),
+                (code, output.trim_end_matches('\n').to_owned()),
             )
         });
         Self(all.collect())
@@ -72,7 +72,7 @@ impl Replies {
     }
 
     /// Whatever was printed, also by a command that could do only a part of its work.
-    pub(crate) fn printed(&self, name: &str) -> &str {
+    pub(crate) fn raw_output(&self, name: &str) -> &str {
         self.0.get(name).map_or("", |(_, text)| text)
     }
 
@@ -95,7 +95,7 @@ impl Replies {
     }
 
     /// These replies, and those of an earlier round where these have timed out.
-    pub(super) fn or(mut self, mut earlier: Self) -> Self {
+    pub(super) fn with_fallback(mut self, mut earlier: Self) -> Self {
         let missing = Vec::from_iter(self.timed_out().map(str::to_owned));
         let found = missing
             .iter()

@@ -7,7 +7,11 @@ use crate::changes::relocated::is_rebuilt;
 use crate::observe::hosts::Observed;
 
 /// Those in which a member still lacks its data.
-pub(crate) fn outgrown<'p>(plan: &'p Plan, now: &Record, observed: &Observed) -> Vec<&'p Workload> {
+pub(crate) fn scaling_stores<'p>(
+    plan: &'p Plan,
+    now: &Record,
+    observed: &Observed,
+) -> Vec<&'p Workload> {
     let mut stores = Vec::from_iter(plan.workloads.iter().filter(|group| {
         let mut members = group.members.iter();
         is_rebuilt(plan, group) && members.any(|one| !observed.has_volumes(group, one))
@@ -15,8 +19,8 @@ pub(crate) fn outgrown<'p>(plan: &'p Plan, now: &Record, observed: &Observed) ->
     if !stores.is_empty() {
         let records = Vec::from_iter(observed.settings().iter().map(|text| Record::parse(text)));
         stores.retain(|group| {
-            let mut sizes = records.iter().map(|record| record.members_of(group));
-            sizes.any(|size| size > 0 && size * 2 <= now.members_of(group))
+            let mut sizes = records.iter().map(|record| record.member_count(group));
+            sizes.any(|size| size > 0 && size * 2 <= now.member_count(group))
         });
     }
     stores

@@ -31,14 +31,14 @@ impl LocalSecrets {
     }
 
     /// The members that read a secret which the rollout replaces, each with the names of those secrets.
-    pub(crate) fn renewed<'p>(
+    pub(crate) fn affected_members<'p>(
         &self,
         plan: &'p Plan,
         hosts: &BTreeMap<String, HostFacts>,
     ) -> BTreeMap<&'p str, BTreeSet<String>> {
         let mut members: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
         for (host, facts) in hosts {
-            let replaced = self.of(host).replaced(facts);
+            let replaced = self.of(host).replaced_variables(facts);
             if replaced.is_empty() {
                 continue;
             }
@@ -57,24 +57,31 @@ impl LocalSecrets {
 
 impl HostSecrets {
     /// The variables of which a host has other values.
-    pub(crate) fn differing(&self, facts: &HostFacts) -> Vec<&str> {
+    pub(crate) fn differing_variables(&self, facts: &HostFacts) -> Vec<&str> {
         let all = self.variables.iter();
-        let others =
-            all.filter(|(name, here)| facts.secrets.get(*name).is_some_and(|there| there != *here));
+        let others = all.filter(|(name, local)| {
+            facts
+                .secrets
+                .get(*name)
+                .is_some_and(|remote| remote != *local)
+        });
         others.map(|(name, _)| name.as_str()).collect()
     }
 
     /// Those that a rollout replaces: the superseded ones, and all of a rotation that the host has missed.
-    fn replaced(&self, facts: &HostFacts) -> Vec<&str> {
+    fn replaced_variables(&self, facts: &HostFacts) -> Vec<&str> {
         match facts.has_missed_rotation {
-            true => self.differing(facts),
+            true => self.differing_variables(facts),
             false => self.superseded.iter().map(String::as_str).collect(),
         }
     }
 
     /// The others, for which this clone may be behind.
     pub(crate) fn conflicts(&self, facts: &HostFacts) -> Vec<&str> {
-        let (mut names, replaced) = (self.differing(facts), self.replaced(facts));
+        let (mut names, replaced) = (
+            self.differing_variables(facts),
+            self.replaced_variables(facts),
+        );
         names.retain(|name| !replaced.contains(name));
         names
     }
@@ -83,16 +90,18 @@ impl HostSecrets {
     pub(crate) fn has_other_ca(&self, facts: &HostFacts) -> bool {
         let mut paths = facts.certificates.keys();
         paths.any(|path| {
-            path.starts_with(Tls::FOLDER) && path.ends_with("/ca.crt") && self.renews(facts, path)
+            path.starts_with(Tls::FOLDER)
+                && path.ends_with("/ca.crt")
+                && self.has_other_certificate(facts, path)
         })
     }
 
     /// Whether a host has another certificate at this path.
-    pub(crate) fn renews(&self, facts: &HostFacts, path: &str) -> bool {
+    pub(crate) fn has_other_certificate(&self, facts: &HostFacts, path: &str) -> bool {
         let both = facts
             .certificates
             .get(path)
             .zip(self.certificates.get(path));
-        both.is_some_and(|(there, here)| there != here)
+        both.is_some_and(|(remote, local)| remote != local)
     }
 }

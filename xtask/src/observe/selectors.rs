@@ -2,19 +2,19 @@
 
 use lurus_spec::plan::automation::MemberSelector;
 use lurus_spec::plan::{Member, Plan, Text, Workload};
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 use crate::backend::answer::Answer;
 use crate::backend::shell::Shell;
-use crate::system::remote::each;
+use crate::system::remote::parallel_map;
 use crate::system::target::On;
 
 pub(crate) struct MemberResolver<'a> {
     pub(crate) plan: &'a Plan,
-    pub(crate) on: On,
+    pub(crate) target: On,
     pub(crate) shell: &'a Shell<'a>,
     /// The hosts that are not asked.
-    pub(crate) down: &'a [String],
+    pub(crate) down_hosts: &'a [String],
 }
 
 impl MemberResolver<'_> {
@@ -28,64 +28,71 @@ impl MemberResolver<'_> {
         Ok(match pick {
             MemberSelector::Named => Some(named),
             MemberSelector::Primary => self.primary(group)?,
-            MemberSelector::RecoveryServer => self.for_past(group)?,
+            MemberSelector::RecoveryServer => self.recovery_member(group)?,
             MemberSelector::Any => match self.primary(group)? {
-                None => self.first_with(&group.members, &[Text::literal("true")])?,
+                None => self.first_passing(&group.members, &[Text::literal("true")])?,
                 primary => primary,
             },
-            MemberSelector::Running if self.on != On::K3s => self.runs(named)?.then_some(named),
-            MemberSelector::Stopped => {
-                let exists = self.on != On::K3s && self.docker("port", named)?;
-                (exists && !self.runs(named)?).then_some(named)
+            MemberSelector::Running if self.target != On::K3s => {
+                self.is_running(named)?.then_some(named)
             }
-            MemberSelector::At | MemberSelector::Running => {
-                self.first_with(std::slice::from_ref(named), &[Text::literal("true")])?
+            MemberSelector::Stopped => {
+                let exists = self.target != On::K3s && self.docker_succeeds("port", named)?;
+                (exists && !self.is_running(named)?).then_some(named)
+            }
+            MemberSelector::NamedOrStandIn | MemberSelector::Running => {
+                self.first_passing(std::slice::from_ref(named), &[Text::literal("true")])?
             }
         })
     }
 
     fn is_down(&self, member: &Member) -> bool {
-        self.down.iter().any(|host| host == member.host.as_str())
+        self.down_hosts
+            .iter()
+            .any(|host| host == member.host.as_str())
     }
 
     /// Asks Docker, because an image may have no program to run.
-    fn runs(&self, member: &Member) -> Result<bool, String> {
-        self.docker("top", member)
+    fn is_running(&self, member: &Member) -> Result<bool, String> {
+        self.docker_succeeds("top", member)
     }
 
     /// Whether a command of Docker succeeds for a member's container.
-    fn docker(&self, verb: &str, member: &Member) -> Result<bool, String> {
+    fn docker_succeeds(&self, verb: &str, member: &Member) -> Result<bool, String> {
         if self.is_down(member) {
             return Ok(false);
         }
-        let host = if self.on == On::Hosts {
+        let host = if self.target == On::Hosts {
             member.host.as_str()
         } else {
             ""
         };
         let container = format!("{}-{}-1", self.plan.identity().project(), member.name);
-        match Answer::from_probe(self.shell, &quoted(&["docker_on", host, verb, &container])) {
+        match Answer::from_probe(
+            self.shell,
+            &shell_line(&["docker_on", host, verb, &container]),
+        ) {
             Answer::Unknown(why) => Err(format!("cannot tell whether {} runs: {why}", member.name)),
             answer @ (Answer::Yes | Answer::No) => Ok(answer == Answer::Yes),
         }
     }
 
     fn primary<'a>(&self, group: &'a Workload) -> Result<Option<&'a Member>, String> {
-        self.first_with(
+        self.first_passing(
             &group.members,
             primary_test(group).unwrap_or(&[Text::literal("true")]),
         )
     }
 
     /// A member that does not answer may have the recovered server, but is no place for a new one.
-    fn for_past<'a>(&self, group: &'a Workload) -> Result<Option<&'a Member>, String> {
-        if let Some(past) = group.internal.past_server.as_ref() {
-            let holder = self.first_with(&group.members, &past.presence_check)?;
-            let fitting = || {
-                self.first_with(&group.members, &past.placement_check)
+    fn recovery_member<'a>(&self, group: &'a Workload) -> Result<Option<&'a Member>, String> {
+        if let Some(past) = group.internal.recovery_server.as_ref() {
+            let holder = self.first_passing(&group.members, &past.presence_check)?;
+            let first_suitable = || {
+                self.first_passing(&group.members, &past.placement_check)
                     .ok()?
             };
-            if let Some(member) = holder.or_else(fitting) {
+            if let Some(member) = holder.or_else(first_suitable) {
                 return Ok(Some(member));
             }
         }
@@ -93,13 +100,13 @@ impl MemberResolver<'_> {
     }
 
     /// The first member in which a test succeeds; `None` only if all have said no.
-    fn first_with<'a>(
+    fn first_passing<'a>(
         &self,
         members: &'a [Member],
         test: &[Text],
     ) -> Result<Option<&'a Member>, String> {
-        let answers = each(members, |member| {
-            let line = self.on.target().query_command(self.plan, member, test);
+        let answers = parallel_map(members, |member| {
+            let line = self.target.target().query_command(self.plan, member, test);
             line.filter(|_| !self.is_down(member))
                 .map_or(Answer::No, |line| Answer::from_probe(self.shell, &line))
         });
@@ -124,6 +131,6 @@ pub(crate) fn primary_test(group: &Workload) -> Option<&[Text]> {
     let writable = group
         .console
         .as_ref()
-        .and_then(|console| console.writable.as_deref());
+        .and_then(|console| console.writable_check.as_deref());
     writable.or(group.leads.as_deref())
 }

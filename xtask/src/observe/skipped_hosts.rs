@@ -14,7 +14,7 @@ use crate::system::outcome::Failure;
 use crate::system::target::On;
 
 /// The beginning of its name in the folder of state.
-pub(crate) const PREFIX: &str = Hold::Rotation.mark();
+pub(crate) const PREFIX: &str = Hold::Rotation.marker_name();
 
 pub(crate) fn mark(host: &str) -> String {
     format!("{PREFIX}{host}")
@@ -56,7 +56,7 @@ pub(crate) fn ensure_hosts(plan: &Plan, on: On, without: &[String]) -> Result<()
 }
 
 /// How many members of a group are on the hosts that are left out.
-pub(crate) fn missing(workload: &Workload, without: &[String]) -> usize {
+pub(crate) fn count_missing_members(workload: &Workload, without: &[String]) -> usize {
     let members = workload.members.iter();
     let missing = members.filter(|member| without.iter().any(|host| host == member.host.as_str()));
     missing.count()
@@ -64,14 +64,14 @@ pub(crate) fn missing(workload: &Workload, without: &[String]) -> usize {
 
 /// Whether the check of a component can pass while hosts are left out. It may look at what the component connects to.
 pub(crate) fn can_be_checked(plan: &Plan, without: &[String], component: &Name) -> bool {
-    let own = || {
+    let component_groups = || {
         let groups = plan.workloads.iter();
         groups.filter(|workload| &workload.component == component)
     };
-    let is_complete = |workload: &Workload| missing(workload, without) == 0;
-    let has_data = own().any(|workload| !workload.volumes.is_empty());
+    let is_complete = |workload: &Workload| count_missing_members(workload, without) == 0;
+    let has_data = component_groups().any(|workload| !workload.volumes.is_empty());
     let mut start_steps = plan.order.iter();
     let watches =
         start_steps.any(|start_step| &start_step.component == component && start_step.watches);
-    without.is_empty() || (has_data && !watches && own().all(is_complete))
+    without.is_empty() || (has_data && !watches && component_groups().all(is_complete))
 }

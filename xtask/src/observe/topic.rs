@@ -6,14 +6,14 @@ use lurus_spec::targets::encryption;
 use lurus_spec::targets::hosts::drift::NEEDS_REBOOT;
 use lurus_spec::targets::hosts::holds::Hold;
 use lurus_spec::targets::hosts::queries::Queries;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
 use super::history::History;
 use crate::backend::host::BOOT_ID;
 use crate::system::target::On;
 
 /// Defines the shell function `marks`.
-pub(super) fn marks() -> String {
+pub(super) fn marks_function() -> String {
     let holds = Hold::ALL.map(Hold::pattern).join(" ");
     format!("holds='{holds}'\n{}", include_str!("marks.sh"))
 }
@@ -73,10 +73,10 @@ pub(super) fn queries<'p>(
     host: &'p str,
     topics: &[Topic<'_>],
 ) -> Queries<'p> {
-    let mut questions = Queries::to(plan, host);
-    questions.define(&format!("notes={}\n", Hosts::rollout_folder(plan)));
-    questions.define(FUNCTIONS);
-    questions.define(&marks());
+    let mut questions = Queries::for_host(plan, host);
+    questions.define_functions(&format!("notes={}\n", Hosts::rollout_folder(plan)));
+    questions.define_functions(FUNCTIONS);
+    questions.define_functions(&marks_function());
     for topic in topics {
         let mut ask_all = |table: &[(&str, &str)]| {
             for (name, command) in table {
@@ -85,11 +85,11 @@ pub(super) fn queries<'p>(
         };
         match topic {
             Topic::System => ask_all(SYSTEM),
-            Topic::Digests => questions.digests(),
+            Topic::Digests => questions.add_digests(),
             Topic::Reboot => {
                 questions.add_query("needs-reboot", "needs_reboot");
-                questions.define(NEEDS_REBOOT);
-                questions.add_query("boot", &quoted(&["cat", BOOT_ID]));
+                questions.define_functions(NEEDS_REBOOT);
+                questions.add_query("boot", &shell_line(&["cat", BOOT_ID]));
                 if on == On::Hosts {
                     questions.add_query("neighbours", "neighbours");
                 }
@@ -98,25 +98,28 @@ pub(super) fn queries<'p>(
             Topic::Containers | Topic::Readiness | Topic::Drift(_) | Topic::Deployment
                 if on == On::K3s => {}
             Topic::Containers => {
-                questions.services();
-                questions.containers();
+                questions.add_service_hashes();
+                questions.add_containers();
             }
-            Topic::Readiness => questions.readiness(),
+            Topic::Readiness => questions.add_readiness(),
             Topic::Drift(tree) => {
-                questions.if_replaced("applied");
-                questions.add_query("contents", &contents(plan, host));
+                questions.add_applied_check("applied");
+                questions.add_query("contents", &image_contents_command(plan, host));
                 let files = system_files(plan, tree, host);
-                questions.drift(&Vec::from_iter(files.iter().map(|(path, _)| *path)));
+                questions.add_drift(&Vec::from_iter(files.iter().map(|(path, _)| *path)));
                 if let Some((_, rules)) = files.iter().find(|(path, _)| *path == FIREWALL) {
                     // The rules of a large cluster are too long for a command.
-                    questions.define(&format!("rules={}\n", quoted(&[&rules.text])));
-                    questions.firewall(r#"printf %s "$rules""#);
+                    questions.define_functions(&format!("rules={}\n", shell_line(&[&rules.text])));
+                    questions.add_firewall(r#"printf %s "$rules""#);
                 }
             }
             Topic::Deployment => {
                 ask_all(DEPLOYMENT);
-                questions.if_replaced("applied");
-                questions.add_query("encryption", &encryption::of_containers(plan.identity()));
+                questions.add_applied_check("applied");
+                questions.add_query(
+                    "encryption",
+                    &encryption::container_states_command(plan.identity()),
+                );
             }
         }
     }
@@ -127,16 +130,16 @@ pub(super) fn queries<'p>(
 }
 
 /// The command that identifies the images of a host's members.
-fn contents(plan: &Plan, host: &str) -> String {
+fn image_contents_command(plan: &Plan, host: &str) -> String {
     let built = plan
         .workloads
         .iter()
-        .filter(|workload| workload.to_build().is_some());
+        .filter(|workload| workload.required_build().is_some());
     let members = built.flat_map(|workload| &workload.members);
     let members = members.filter(|member| member.host.as_str() == host);
     let mut args = vec!["contents"];
     args.extend(members.map(|member| member.name.as_str()));
-    quoted(&args)
+    shell_line(&args)
 }
 
 /// The generated system files of a host, each with its path there.

@@ -7,7 +7,7 @@ use clap::Args;
 use lurus_spec::plan::{Kind, Member, Plan, Workload};
 use lurus_spec::report::nearest;
 use lurus_spec::targets::Access;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 use crate::backend::shell::Shell;
 use crate::observe::reply::Reply;
@@ -19,7 +19,7 @@ use crate::run::lock::HostLock;
 use crate::run::{Consent, Runner};
 use crate::safety::{CheckedPlan, Waivers};
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::remote::{self, each};
+use crate::system::remote::{self, parallel_map};
 use crate::system::target::On;
 use crate::system::terminal::eprint;
 
@@ -36,7 +36,7 @@ pub(crate) struct ClusterTarget {
 /// A cluster that is expected to run.
 pub(crate) struct RunningCluster {
     pub(crate) plan: Plan,
-    pub(crate) on: On,
+    pub(crate) target: On,
     /// The folder with `generated`.
     root: Utf8PathBuf,
     /// What each shell reads first.
@@ -46,25 +46,25 @@ pub(crate) struct RunningCluster {
 impl RunningCluster {
     /// The generated files may be stale: whoever edits the description still needs the logs.
     pub(crate) fn open(workspace: &Workspace, place: &ClusterTarget) -> Result<Self, Failure> {
-        let (name, on) = (place.cluster.as_str(), place.on);
+        let (name, target) = (place.cluster.as_str(), place.on);
         let description = description::compiled(workspace, Some(name), Warnings::Hidden)?;
         let plans = &description.compiled[0].plans;
-        let Some(plan) = plans.get(on.name()) else {
+        let Some(plan) = plans.get(target.name()) else {
             let targets: Vec<String> = plans.keys().map(|name| format!("`--on {name}`")).collect();
             return Err(Failure::Usage(format!(
                 "{name} is not described for {}: use {}",
-                on.name(),
+                target.name(),
                 targets.join(" or ")
             )));
         };
-        on.announce(name);
-        let root = workspace.above_generated();
-        let enter = quoted(&["cd", root.as_str()]);
+        target.announce(name);
+        let root = workspace.generated_parent();
+        let enter = shell_line(&["cd", root.as_str()]);
         Ok(Self {
             prelude: format!("{enter} || exit\n{}", remote::ssh_function(plan)),
             root: root.to_owned(),
             plan: plan.clone(),
-            on,
+            target,
         })
     }
 
@@ -82,30 +82,33 @@ impl RunningCluster {
     pub(crate) fn observe(
         &self,
         waivers: Waivers,
-        is_meant: impl Fn(&Workload, &Member) -> bool,
+        is_selected: impl Fn(&Workload, &Member) -> bool,
     ) -> Result<InPlace<'_>, Failure> {
-        let (plan, on, shell) = (&self.plan, self.on, &self.deploy_shell());
-        let meant = Vec::from_iter(plan.members().filter(|(group, one)| is_meant(group, one)));
+        let (plan, on, shell) = (&self.plan, self.target, &self.deploy_shell());
+        let selected = Vec::from_iter(
+            plan.members()
+                .filter(|(group, one)| is_selected(group, one)),
+        );
         let mut topics = vec![Topic::Containers, Topic::Reboot];
-        if meant.iter().any(|(group, _)| group.gate.is_some()) {
+        if selected.iter().any(|(group, _)| group.gate.is_some()) {
             topics.push(Topic::Readiness);
         }
         let observer = Observer::new(plan, on, shell);
         let mut observed = observer.observe(&topics);
         let states = observed.states(plan);
         let is_known = |one: &Member| states.contains_key(one.name.as_str());
-        let mut questions = Query::roles(meant.iter().copied().filter(|(_, one)| is_known(one)));
+        let mut queries = Query::roles(selected.iter().copied().filter(|(_, one)| is_known(one)));
         // While a host is down, its alerts begin to fire one by one.
-        if !meant.is_empty() && (on != On::Hosts || observed.unknown_hosts().is_empty()) {
-            questions.extend(Query::alerts(plan, is_known));
+        if !selected.is_empty() && (on != On::Hosts || observed.unknown_hosts().is_empty()) {
+            queries.extend(Query::alerts(plan, is_known));
         }
-        observer.ask(&mut observed, &questions);
+        observer.query(&mut observed, &queries);
         InPlace::of(plan, on, &observed, waivers)
     }
 
     /// Shows the stages, asks, and runs them while the hosts are locked. `words` are the command, what is printed at the end, and
     /// what to do if a step fails.
-    pub(crate) fn change(
+    pub(crate) fn apply_stages(
         &self,
         observed: &InPlace<'_>,
         consent: &Consent,
@@ -115,26 +118,26 @@ impl RunningCluster {
         let (plan, shell, [command, done, advice]) = (&self.plan, &self.deploy_shell(), words);
         let hosts = Vec::from_iter(observed.hosts.iter().map(|host| host.name.as_str()));
         let mut lock = HostLock::new(plan, shell, hosts, command);
-        if consent.may_wait() {
-            lock = lock.planned_now(None)?;
+        if consent.may_be_delayed() {
+            lock = lock.with_current_histories(None)?;
         }
         let runner = Runner {
             prompt: Some(format!("begin the {command}?")),
-            done: Some(done),
+            success_message: Some(done),
             ..Runner::new(lock, consent)
         };
-        runner.run_plan(checked, advice).map(|()| Verdict::Fine)
+        runner.run_plan(checked, advice).map(|()| Verdict::Success)
     }
 
     /// What a line prints, or why it failed. It has to end soon.
-    pub(crate) fn ask(&self, line: &str) -> Result<String, String> {
-        remote::ask(&format!("{}{line}", self.prelude))
+    pub(crate) fn query(&self, line: &str) -> Result<String, String> {
+        remote::run_query(&format!("{}{line}", self.prelude))
     }
 }
 
 /// The member with this name, or those of a group or a component. The exporters and tasks of a component are groups with names of
 /// their own.
-pub(crate) fn named<'p>(
+pub(crate) fn members_named<'p>(
     plan: &'p Plan,
     name: &str,
 ) -> Result<Vec<(&'p Workload, &'p Member)>, Failure> {
@@ -163,12 +166,12 @@ pub(crate) fn named<'p>(
 }
 
 /// The member with this name; of a component, the primary, or else the first one that runs.
-pub(crate) fn choose<'c>(
+pub(crate) fn choose_member<'c>(
     cluster: &'c RunningCluster,
     name: &str,
 ) -> Result<(&'c Workload, &'c Member), Failure> {
-    let (plan, target) = (&cluster.plan, cluster.on.target());
-    let mut members = named(plan, name)?;
+    let (plan, target) = (&cluster.plan, cluster.target.target());
+    let mut members = members_named(plan, name)?;
     let (group, first) = members[0];
     if group.kind != Kind::Service {
         return Err(Failure::Usage(format!(
@@ -183,8 +186,8 @@ pub(crate) fn choose<'c>(
     let writable = group
         .console
         .as_ref()
-        .and_then(|console| console.writable.as_ref());
-    let answers = each(&members, |(_, member)| {
+        .and_then(|console| console.writable_check.as_ref());
+    let answers = parallel_map(&members, |(_, member)| {
         let line = match writable {
             Some(args) => target.query_command(plan, member, args),
             None => target.access(plan, member, Access::Probe),
@@ -217,6 +220,6 @@ pub(crate) fn choose<'c>(
             silent.join(" and ")
         ),
     };
-    let hint = cluster.on.other_target();
+    let hint = cluster.target.other_target_hint();
     Err(Failure::Machine(format!("{problem}{reasons}{hint}")))
 }

@@ -1,4 +1,4 @@
-//! `backup`, `restore`, `copy` and `run`. A [`Request`] chooses a procedure; [`Run::carry_out`] reads the journals, has it
+//! `backup`, `restore`, `copy` and `run`. A [`Request`] chooses a procedure; [`Run::execute`] reads the journals, has it
 //! [planned](crate::planner::procedure), and hands its checks and then its steps to the runner.
 
 mod approval;
@@ -16,20 +16,22 @@ use lurus_spec::plan::automation::{Automation, Values};
 
 pub(crate) use self::approval::Approval;
 pub(crate) use self::request::Request;
-use self::step::{Checks, Steps, running};
+use self::step::{Checks, Steps, running_members};
 use crate::backend::procedure::FUNCTIONS;
 use crate::backend::shell::Shell;
 use crate::observe::history::Deployment;
 use crate::observe::journal::{Attempt, Journal, Journals};
 use crate::operations::members::RunningCluster;
-use crate::planner::procedure::{Outline, Procedure, STOPPED_BEFORE, Start, match_journal};
+use crate::planner::procedure::{
+    PhaseOutline, Procedure, STOPPED_BEFORE_KEY, Start, match_journal,
+};
 use crate::repo::workspace::Workspace;
-use crate::run::journal::{JournalFiles, RESUMES, Recorder};
+use crate::run::journal::{JournalFiles, JournalRecorder, RESUME_PRELUDE};
 use crate::run::lock::HostLock;
 use crate::run::{Consent, Phase, Runner};
 use crate::safety::CheckedPlan;
 use crate::system::outcome::{Failure, Verdict};
-use crate::system::terminal::{HEADING, SUCCESS, WARNING, count, print};
+use crate::system::terminal::{HEADING, SUCCESS, WARNING, pluralize, print};
 
 /// One procedure on one cluster.
 pub(crate) struct Run<'a> {
@@ -41,13 +43,13 @@ pub(crate) struct Run<'a> {
     /// The procedure of another cluster whose stream this one reads.
     pub(crate) source: Option<&'a Run<'a>>,
     /// The file on this machine that takes its stream.
-    pub(crate) file: Option<&'a Utf8Path>,
+    pub(crate) output_file: Option<&'a Utf8Path>,
     /// What the operator types to let it destroy data.
-    pub(crate) name: &'a str,
+    pub(crate) confirmation_name: &'a str,
     /// The folder with images for empty hosts.
     pub(crate) images: Option<&'a Utf8Path>,
     /// The hosts that the operator has declared down.
-    pub(crate) without: &'a [String],
+    pub(crate) down_hosts: &'a [String],
 }
 
 impl<'a> Run<'a> {
@@ -57,7 +59,7 @@ impl<'a> Run<'a> {
         request: &'a Request,
     ) -> Result<Self, Failure> {
         let mut shell = cluster.deploy_shell();
-        shell.prelude.extend([FUNCTIONS, RESUMES]);
+        shell.prelude.extend([FUNCTIONS, RESUME_PRELUDE]);
         Ok(Self {
             workspace,
             cluster,
@@ -65,25 +67,26 @@ impl<'a> Run<'a> {
             request,
             shell,
             source: None,
-            file: None,
-            name: cluster.plan.folder.as_str(),
+            output_file: None,
+            confirmation_name: cluster.plan.folder.as_str(),
             images: None,
-            without: &[],
+            down_hosts: &[],
         })
     }
 
-    pub(crate) fn carry_out(&self, approval: &Approval) -> Result<Verdict, Failure> {
-        approval.confirm_name(self.name)?;
+    pub(crate) fn execute(&self, approval: &Approval) -> Result<Verdict, Failure> {
+        approval.confirm_name(self.confirmation_name)?;
         if self.procedure(&Journals::default()).steps().is_empty() {
-            return self.only_checks().map(|_| Verdict::Fine);
+            return self.read_only_values().map(|_| Verdict::Success);
         }
         // Bad input is refused without a connection.
         let (mut values, mut echo) = self.request.values(&self.cluster.plan, self.automation)?;
-        let files = JournalFiles::open(&self.cluster.plan, self.cluster.on, &self.shell)?;
+        let files = JournalFiles::open(&self.cluster.plan, self.cluster.target, &self.shell)?;
         let unfinished = files.observed.unfinished.as_ref();
-        let fitted = unfinished.and_then(|journal| match_journal(self.automation, journal));
+        let matched_journal =
+            unfinished.and_then(|journal| match_journal(self.automation, journal));
         let procedure = Procedure {
-            automation: fitted.as_ref().unwrap_or(self.automation),
+            automation: matched_journal.as_ref().unwrap_or(self.automation),
             ..self.procedure(&files.observed)
         };
         if approval.abandon {
@@ -95,21 +98,21 @@ impl<'a> Run<'a> {
             }
             let message = abandonment.message;
             print(&format!("{WARNING}abandoned:{WARNING:#} {message}\n"))?;
-            return Ok(Verdict::Fine);
+            return Ok(Verdict::Success);
         }
         let now = jiff::Timestamp::now();
         let attempt = files.observed.attempt.as_ref();
         if let Some(attempt) =
-            attempt.filter(|one| one.is_resumed_by(&self.request.typed, now.as_second()))
+            attempt.filter(|one| one.is_resumed_by(&self.request.command_line, now.as_second()))
         {
             values.extend(attempt.times.clone());
             echo = format!(
                 "resuming with the time of the first attempt; for another one, give an absolute time\n{}",
-                request::echo(self.automation, &values)
+                request::describe_times(self.automation, &values)
             );
         }
         let mut start = procedure.start(values, now.to_string())?;
-        let lock = self.lock(&files.observed).planned_now(None)?;
+        let lock = self.lock(&files.observed).with_current_histories(None)?;
         match unfinished {
             Some(_) => self.announce_resumption(&procedure, &start)?,
             None => self.prepare(&procedure, &mut start.journal.values, &echo, approval)?,
@@ -118,21 +121,21 @@ impl<'a> Run<'a> {
             self.check(&procedure, &mut start.journal.values)?;
         }
         self.run_steps(&procedure, start, &files, lock, approval)?;
-        Ok(Verdict::Fine)
+        Ok(Verdict::Success)
     }
 
     fn procedure<'p>(&'p self, journals: &'p Journals) -> Procedure<'p> {
         let subject = &self.automation.subject;
         Procedure {
             plan: &self.cluster.plan,
-            on: self.cluster.on,
+            on: self.cluster.target,
             automation: self.automation,
             journals,
             id: self.request.id(subject),
-            title: format!("the {} of {subject}", self.request.noun),
-            command: &self.request.typed,
-            without: (self.request.command == "restore").then_some(self.without),
-            file: self.file,
+            title: format!("the {} of {subject}", self.request.label),
+            command: &self.request.command_line,
+            down_hosts: (self.request.command == "restore").then_some(self.down_hosts),
+            stream_file: self.output_file,
         }
     }
 
@@ -163,7 +166,7 @@ impl<'a> Run<'a> {
             site::ensure_deployable(self)?;
         }
         if let Some(source) = self.source {
-            values.extend(source.only_checks()?);
+            values.extend(source.read_only_values()?);
         }
         print(echo)
     }
@@ -181,10 +184,10 @@ impl<'a> Run<'a> {
             let advice = format!(
                 "if the hosts are set up, `cargo xtask secrets fetch {cluster}` copies their secrets"
             );
-            site::ensure_secrets(self).map_err(|failure| failure.then(&advice))?;
+            site::ensure_secrets(self).map_err(|failure| failure.with_advice(&advice))?;
         }
         let journal = &start.journal;
-        let times = request::echo(self.automation, &journal.values);
+        let times = request::describe_times(self.automation, &journal.values);
         print(&format!("resuming: {}\n{times}", journal.summary()))?;
         if journal.done == journal.steps.len() {
             print(
@@ -196,7 +199,7 @@ impl<'a> Run<'a> {
     }
 
     /// The values of a procedure that changes nothing in this cluster, after its checks have passed.
-    fn only_checks(&self) -> Result<Values, Failure> {
+    fn read_only_values(&self) -> Result<Values, Failure> {
         let (mut values, echo) = self.request.values(&self.cluster.plan, self.automation)?;
         print(&echo)?;
         self.check(&self.procedure(&Journals::default()), &mut values)?;
@@ -230,18 +233,18 @@ impl<'a> Run<'a> {
     ) -> Result<(), Failure> {
         let (mut journal, title, on) = (start.journal, &procedure.title, procedure.on);
         let mut guards = files.observed.abandoned.iter();
-        let waiting = Vec::from_iter(guards.clone().flat_map(Journal::clients));
+        let waiting = Vec::from_iter(guards.clone().flat_map(Journal::stopped_clients));
         // After an unfinished or abandoned restore, the services may be stopped because of that one.
         if procedure.stops_clients()
             && files.observed.unfinished.is_none()
             && guards.all(|guard| guard.empty_store().is_some())
         {
-            let mut stopped = step::stopped(procedure, &self.shell);
+            let mut stopped = step::stopped_members(procedure, &self.shell);
             // After an empty start, they may lack their images and migrations: the next rollout starts them.
             stopped.extend(waiting.into_iter().map(str::to_owned));
             journal
                 .values
-                .insert(STOPPED_BEFORE.to_owned(), stopped.join(" "));
+                .insert(STOPPED_BEFORE_KEY.to_owned(), stopped.join(" "));
         }
         let running = self.running_before(procedure);
         let outline = procedure.outline(journal.done, &journal.values, &running)?;
@@ -253,7 +256,7 @@ impl<'a> Run<'a> {
         }));
         let attempt = Attempt {
             began: jiff::Timestamp::now().as_second(),
-            command: self.request.typed.clone(),
+            command: self.request.command_line.clone(),
             times: self.request.relative_times(&journal.values),
         };
         // No journal keeps the meaning of a relative time during the scratch work.
@@ -270,13 +273,14 @@ impl<'a> Run<'a> {
             attempt: has_attempt.then_some((files, &attempt)),
             resends_secrets: start.resends_secrets,
             anyway: approval.anyway,
-            is_agreed: approval.consent(false, on).yes,
-            began: None,
+            is_preapproved: approval.consent(false, on).yes,
+            started_at: None,
         };
 
-        let overwrites = procedure.overwrites(journal.done);
+        let overwrites = procedure.overwrites_data(journal.done);
         let consent = approval.consent(overwrites, on);
-        let recorder = Recorder::new(files, journal.clone(), procedure.supersedes(&journal));
+        let recorder =
+            JournalRecorder::new(files, journal.clone(), procedure.superseded_runs(&journal));
         let lock = lock.with_workaround(procedure.has_workaround());
         let deployment = Deployment {
             commit: None,
@@ -284,15 +288,15 @@ impl<'a> Run<'a> {
         };
         let runner = Runner {
             prompt: Some(format!("begin {title}?")),
-            overwrites: overwrites.then_some((self.name, on)),
+            overwritten_cluster: overwrites.then_some((self.confirmation_name, on)),
             recorder: Some(&recorder),
-            ..Runner::new(lock.deploying(deployment), &consent)
+            ..Runner::new(lock.with_deployment(deployment), &consent)
         };
         let result = runner.run(&phases, &mut steps);
-        let Some(seconds) = steps.began.map(|began| began.elapsed().as_secs()) else {
+        let Some(seconds) = steps.started_at.map(|began| began.elapsed().as_secs()) else {
             return result.map(drop);
         };
-        match (result, recorder.advice()) {
+        match (result, recorder.resume_advice()) {
             (Ok(_), _) => {
                 // A backup in between does not end it.
                 let mut earlier = files.observed.attempt.iter();
@@ -303,20 +307,20 @@ impl<'a> Run<'a> {
                     step::warn_if(files.end_attempt());
                 }
                 let now = (!procedure.sets_up_hosts()).then(jiff::Timestamp::now);
-                let stores = restored::stores(procedure.plan);
+                let stores = restored::restorable_stores(procedure.plan);
                 let mut times = restored::summary(&stores, &steps.values, now);
-                let lifted = procedure.supersedes(&journal);
+                let lifted = procedure.superseded_runs(&journal);
                 if lifted.iter().any(|guard| guard.empty_store().is_some()) {
                     times += &format!(
                         "next, `cargo xtask rollout {}` starts the services\n",
-                        self.name
+                        self.confirmation_name
                     );
                 }
                 print(&format!(
                     "{SUCCESS}done:{SUCCESS:#} {title} after {seconds} s\n{times}"
                 ))
             }
-            (Err(failure), Some(advice)) => Err(failure.then(&advice)),
+            (Err(failure), Some(advice)) => Err(failure.with_advice(&advice)),
             (Err(failure), None) => Err(failure),
         }
     }
@@ -330,7 +334,7 @@ impl<'a> Run<'a> {
             let all = procedure.plan.members().map(|(_, member)| member);
             all.filter(|member| !procedure.is_down(member))
         };
-        running(procedure, &self.shell, members())
+        running_members(procedure, &self.shell, members())
             .unwrap_or_else(|_| members().map(|member| member.name.to_string()).collect())
     }
 
@@ -341,16 +345,16 @@ impl<'a> Run<'a> {
     }
 
     /// The steps that are left, each with its outages.
-    fn listing(&self, journal: &Journal, outline: &[Outline<'_>]) -> String {
-        let left = count(journal.steps.len() - journal.done, "step");
+    fn listing(&self, journal: &Journal, outline: &[PhaseOutline<'_>]) -> String {
+        let left = pluralize(journal.steps.len() - journal.done, "step");
         let mut text = format!("{HEADING}{}{HEADING:#} needs {left}\n", journal.title);
         for phase in outline.iter().filter(|phase| phase.step.is_some()) {
-            let done = phase.checkpoint.done;
+            let done = phase.checkpoint.completed_steps;
             text += &format!("{:>5}  {}\n", done + 1, journal.steps[done]);
             let notes = phase.plan.stages().iter().flat_map(|stage| &stage.notes);
             text.extend(notes.map(|note| format!("{:>9}{note}\n", "")));
         }
-        let (cluster, on) = (&self.cluster.plan.folder, self.cluster.on.name());
+        let (cluster, on) = (&self.cluster.plan.folder, self.cluster.target.name());
         let id = &self.automation.procedure;
         text.extend(self.component().map(|component| {
             format!("runbook: generated/{cluster}/book/{on}/components/{component}.md#{id}\n")

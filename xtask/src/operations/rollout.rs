@@ -28,15 +28,15 @@ use lurus_spec::plan::Plan;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::hosts::Hosts;
 
-use self::passes::{Deploy, Goal, Passes};
-pub(crate) use self::preflight::{name_waivers, saved_images, uncommitted_files};
+use self::passes::{DeployTarget, PassGoal, Passes};
+pub(crate) use self::preflight::{print_waivers, saved_images, uncommitted_files};
 use crate::backend::shell::Shell;
 use crate::observe::facts::HostFacts;
 use crate::observe::former_hosts;
 use crate::observe::history::{Deployment, ROLLOUT};
 use crate::observe::hosts::Observed;
 pub(crate) use crate::planner::encryption::Pass;
-pub(crate) use crate::planner::rollout::Extent;
+pub(crate) use crate::planner::rollout::RolloutExtent;
 use crate::repo::commit::Checkout;
 use crate::repo::description::Description;
 use crate::repo::workspace::Workspace;
@@ -47,12 +47,12 @@ use crate::secrets::guard::is_ci;
 use crate::system::images::SavedImages;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
-use crate::system::terminal::{HEADING, SUCCESS, WARNING, count, print};
+use crate::system::terminal::{HEADING, SUCCESS, WARNING, pluralize, print};
 
 /// What the operator has asked for.
 #[derive(Clone)]
 pub(crate) struct Options {
-    pub(crate) on: On,
+    pub(crate) target: On,
     pub(crate) consent: Consent,
     pub(crate) waivers: Waivers,
     /// The operator's own, also while a pass deploys files from elsewhere.
@@ -60,10 +60,10 @@ pub(crate) struct Options {
     /// Whether it may lack the commit that the hosts run.
     pub(crate) rolls_back: bool,
     /// A former host of which no described one knows.
-    pub(crate) from: Option<String>,
+    pub(crate) former_host: Option<String>,
     /// Whether hosts without any data are expected, also if the cluster has run before.
     pub(crate) starts_empty: bool,
-    pub(crate) extent: Extent,
+    pub(crate) extent: RolloutExtent,
 }
 
 /// One cluster on its way to the files of a description.
@@ -77,7 +77,7 @@ pub(crate) struct Rollout<'a> {
     /// Images that hosts get from files.
     pub(crate) images: &'a SavedImages,
     /// The hosts that are left out because they are down.
-    pub(crate) without: &'a [String],
+    pub(crate) down_hosts: &'a [String],
     /// How many seconds an instance may take to pass its readiness check.
     pub(crate) timeout: Option<u64>,
     /// Whether the operator leaves the migrations out.
@@ -96,9 +96,9 @@ impl Rollout<'_> {
         let observed = self.observe(options)?;
         let hosts = &observed.hosts;
         self.check_commits(options, hosts)?;
-        name_waivers(&self.check_hosts(&observed, options)?)?;
+        print_waivers(&self.check_hosts(&observed, options)?)?;
         print(&self.check_empty_start(options, &observed, is_ci())?)?;
-        self.warn_of_hosts(options.on, hosts);
+        self.warn_of_hosts(options.target, hosts);
         print(&self.check_dangers(options, &observed)?)?;
         let passes = self.passes(options, &observed)?;
         let target = Remote {
@@ -109,12 +109,12 @@ impl Rollout<'_> {
         };
         let passes = Passes::plan(
             &target,
-            options.on,
+            options.target,
             self.workspace,
             self.description,
             passes,
         )?;
-        let shell = &self.shell_with(&observed.former_hosts);
+        let shell = &self.shell_with_former_hosts(&observed.former_hosts);
         Rollout { shell, ..*self }.execute(options, hosts, passes)
     }
 
@@ -122,24 +122,24 @@ impl Rollout<'_> {
     fn plan_pass(&self, options: &Options, observed: &Observed) -> Result<CheckedPlan, Failure> {
         let hosts = &observed.hosts;
         let plan = &self.order_components(options, hosts)?;
-        let shell = &self.shell_with(&observed.former_hosts);
-        let without = &self.missing_hosts();
+        let shell = &self.shell_with_former_hosts(&observed.former_hosts);
+        let down_hosts = &self.missing_hosts();
         let rollout = Rollout {
             plan,
             shell,
-            without,
+            down_hosts,
             ..*self
         };
-        match options.on {
-            On::K3s => rollout.change_pods(options, hosts),
-            On::Hosts | On::Local => rollout.change_hosts(options, observed),
+        match options.target {
+            On::K3s => rollout.pod_stages(options, hosts),
+            On::Hosts | On::Local => rollout.host_stages(options, observed),
         }
     }
 
     /// The hosts that are left out, except former ones: no group lacks those.
     pub(crate) fn missing_hosts(&self) -> Vec<String> {
-        let in_use = former_hosts::in_use(self.plan);
-        self.without
+        let in_use = former_hosts::hosts_in_use(self.plan);
+        self.down_hosts
             .iter()
             .filter(|host| in_use.contains(host.as_str()))
             .cloned()
@@ -156,8 +156,8 @@ impl Rollout<'_> {
         let cluster = self.compiled.name.as_str();
         let lock = self
             .lock(hosts)
-            .with_workaround(options.on == On::Hosts)
-            .deploying(Deployment {
+            .with_workaround(options.target == On::Hosts)
+            .with_deployment(Deployment {
                 commit: options.checkout.head.clone(),
                 changes: self.summary(options, hosts, &passes.passes)?,
             });
@@ -168,7 +168,7 @@ impl Rollout<'_> {
                 Runner::new(lock, &options.consent).run_plan(CheckedPlan::default(), "")?;
             }
             let run = if hosts.len() == 1 { "runs" } else { "run" };
-            let hosts = count(hosts.len(), "host");
+            let hosts = pluralize(hosts.len(), "host");
             return print(&format!(
                 "{SUCCESS}nothing to do:{SUCCESS:#} {hosts} of {cluster} {run} as described\n"
             ));
@@ -189,12 +189,12 @@ impl Rollout<'_> {
         let awaits_restore = passes.awaits_restore();
         let done = match options.extent {
             _ if awaits_restore => "started empty",
-            Extent::SetUp => "set up",
-            Extent::Full | Extent::Rest => "rolled out",
+            RolloutExtent::SetUp => "set up",
+            RolloutExtent::Full | RolloutExtent::Rest => "rolled out",
         };
         let runner = Runner {
             prompt: Some(format!("deploy {cluster}?")),
-            done: Some(done),
+            success_message: Some(done),
             ..Runner::new(lock, &options.consent)
         };
         let has_run = passes.run(&runner)?;
@@ -202,7 +202,7 @@ impl Rollout<'_> {
             print(&format!(
                 "its services stay stopped: restore the store as the plan says, and then run `cargo xtask rollout {cluster}`\n"
             ))?;
-        } else if has_run && options.extent != Extent::SetUp {
+        } else if has_run && options.extent != RolloutExtent::SetUp {
             self.list_leftovers(options, hosts)?;
         }
         Ok(())
@@ -223,7 +223,7 @@ impl Rollout<'_> {
     pub(crate) fn lock<'h>(&'h self, hosts: &'h BTreeMap<String, HostFacts>) -> HostLock<'h> {
         let names = hosts.keys().map(String::as_str).collect();
         let histories = hosts.values().map(|facts| &facts.history);
-        HostLock::new(self.plan, self.shell, names, ROLLOUT).planned_at(histories)
+        HostLock::new(self.plan, self.shell, names, ROLLOUT).with_histories(histories)
     }
 
     /// The generated folder of a host.
@@ -242,17 +242,19 @@ struct Remote<'a> {
     plan_of: &'a dyn Fn(&Compiled) -> Plan,
 }
 
-impl Deploy for Remote<'_> {
-    fn plan(&self, goal: Goal<'_>, has_begun: bool) -> Result<CheckedPlan, Failure> {
+impl DeployTarget for Remote<'_> {
+    fn plan(&self, goal: PassGoal<'_>, has_begun: bool) -> Result<CheckedPlan, Failure> {
         if *goal.pass == Pass::default() {
             return self.rollout.plan_pass(self.options, self.observed);
         }
         let compiled = &goal.description.compiled[0];
         let plan = &(self.plan_of)(compiled);
         // A pass may still have hosts that the description has dropped.
-        let shell = self.rollout.shell_with(&self.observed.former_hosts);
+        let shell = self
+            .rollout
+            .shell_with_former_hosts(&self.observed.former_hosts);
         // The first pass forgets those that are dead.
-        let mut without = self.rollout.without.to_vec();
+        let mut without = self.rollout.down_hosts.to_vec();
         without.retain(|host| !has_begun || plan.inventory.find_host(host).is_some());
         let rollout = Rollout {
             pass: goal.pass,
@@ -260,8 +262,8 @@ impl Deploy for Remote<'_> {
             description: goal.description,
             compiled,
             plan,
-            without: &without,
-            shell: &shell.at(goal.workspace.above_generated()),
+            down_hosts: &without,
+            shell: &shell.in_folder(goal.workspace.generated_parent()),
             ..*self.rollout
         };
         let mut observed = rollout.observe(self.options)?;
@@ -276,7 +278,8 @@ impl Deploy for Remote<'_> {
     }
 
     fn advice(&self) -> String {
-        let was_running = |facts: &HostFacts| !facts.containers.is_empty() || !facts.k3s.is_empty();
+        let was_running =
+            |facts: &HostFacts| !facts.containers.is_empty() || !facts.k3s_version.is_empty();
         let is_first = |facts: &HostFacts| !was_running(facts) || facts.marks.contains("first");
         let advice = match self.observed.hosts.values().all(is_first) {
             true => "the cluster is not fully started yet: fix the cause and run the command again",

@@ -26,7 +26,7 @@ use crate::run::{self, Consent, Runner};
 use crate::safety::CheckedPlan;
 use crate::safety::Waivers;
 use crate::secrets::rotation::Store;
-use crate::secrets::{self, Scope, Scratch, guard, hosts, sealed};
+use crate::secrets::{self, Scope, ScratchCopy, guard, hosts, sealed};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::target::On;
 use crate::system::terminal::{WARNING, eprint};
@@ -35,7 +35,7 @@ use crate::system::terminal::{WARNING, eprint};
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Outage<'a> {
     /// The hosts that are down.
-    pub(crate) without: &'a [String],
+    pub(crate) down_hosts: &'a [String],
     pub(crate) waivers: Waivers,
 }
 
@@ -49,7 +49,7 @@ pub(crate) fn rotate(
     outage: Outage<'_>,
     consent: &Consent,
 ) -> Result<Verdict, Failure> {
-    let description = secrets::compiled(workspace, name)?;
+    let description = secrets::compile_cluster(workspace, name)?;
     on.announce(name);
     description.ensure_fresh(workspace)?;
     workspace.runbook_root("rotate")?;
@@ -58,14 +58,14 @@ pub(crate) fn rotate(
         let why = format!("{name} is not described for {}", on.name());
         return Err(Failure::Usage(why));
     };
-    ensure_hosts(plan, on, outage.without)?;
+    ensure_hosts(plan, on, outage.down_hosts)?;
     if on == On::Local {
         ensure_available()?;
     }
     let scope = Scope::of(on.name());
     let scratch = match consent.plan {
         Some(_) if scope == Scope::Deployed => {
-            let copy = Scratch::of(workspace, compiled)?;
+            let copy = ScratchCopy::of(workspace, compiled)?;
             sealed::open(&copy.workspace, compiled)?;
             Some(copy)
         }
@@ -89,7 +89,7 @@ pub(crate) fn rotate(
         on,
         outage,
         shell: &shell,
-        ask: &|line| shell.ask(line),
+        run_query: &|line| shell.query(line),
         simulator: None,
     };
     let rotated = match tls {
@@ -97,13 +97,13 @@ pub(crate) fn rotate(
         Some(first) => certificates::rotate(&rotation, first, consent),
     };
     // The team needs the state of an interrupted rotation too.
-    let reminded = seals.then(|| sealed::remind(workspace, compiled));
+    let reminded = seals.then(|| sealed::remind_to_commit(workspace, compiled));
     rotated?;
     reminded.transpose()?;
     if scope == Scope::Deployed {
-        secrets::record(workspace, compiled)?;
+        secrets::record_fingerprint(workspace, compiled)?;
     }
-    Ok(Verdict::Fine)
+    Ok(Verdict::Success)
 }
 
 struct Rotation<'a> {
@@ -112,7 +112,7 @@ struct Rotation<'a> {
     on: On,
     outage: Outage<'a>,
     shell: &'a Shell<'a>,
-    ask: &'a RunQuery<'a>,
+    run_query: &'a RunQuery<'a>,
     simulator: Option<&'a Simulator<'a>>,
 }
 
@@ -130,7 +130,7 @@ impl<'a> Rotation<'a> {
             On::Hosts => {}
             // A team may reach Kubernetes by `kubectl` alone.
             On::K3s => {
-                locked.retain(|host| hosts::is_known(host, self.ask) != Ok(false));
+                locked.retain(|host| hosts::is_known_host(host, self.run_query) != Ok(false));
                 if locked.is_empty() {
                     eprint(&warning(
                         "ssh knows none of the hosts, so they are not locked: \
@@ -142,7 +142,7 @@ impl<'a> Rotation<'a> {
         let checkout = Checkout::of(self.store.workspace, self.plan.folder.as_str());
         let lock = HostLock::new(self.plan, self.shell, locked, "secrets rotate")
             .with_workaround(self.on == On::Hosts)
-            .planned_now(Some(&checkout))?;
+            .with_current_histories(Some(&checkout))?;
         Ok(Runner {
             prompt: Some(question),
             simulator: self.simulator,
@@ -156,7 +156,7 @@ fn hosts_of<'m>(members: &[&'m Member]) -> Vec<&'m str> {
     Vec::from_iter(hosts)
 }
 
-fn numbered(number: &str, plan: CheckedPlan) -> run::Phase {
+fn numbered_phase(number: &str, plan: CheckedPlan) -> run::Phase {
     run::Phase {
         number: Some(number.to_owned()),
         ..run::Phase::of(plan)

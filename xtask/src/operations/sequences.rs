@@ -20,7 +20,7 @@ mod simulated_cluster;
 
 use lurus_spec::model::Encryption;
 
-use self::commit::{LIGHT, Settings, TEMPLATE};
+use self::commit::{LIGHT_TEMPLATE, Settings, TEMPLATE};
 use self::explore::{ROLLOUT, explore};
 use self::simulated_cluster::SimulatedCluster;
 use crate::planner::rotation::certificates::Phase;
@@ -56,7 +56,7 @@ macro_rules! on_both {
 
             #[test]
             fn light() {
-                OPERATION(LIGHT);
+                OPERATION(LIGHT_TEMPLATE);
             }
         }
     };
@@ -66,23 +66,26 @@ on_both!(first_start, |cluster| {
     explore(&SimulatedCluster::default(), cluster.commit(), ROLLOUT);
 });
 
-on_both!(release, |cluster| edit(cluster, cluster.released()));
+on_both!(release, |cluster| edit(cluster, cluster.with_release()));
 
-on_both!(moving, |cluster| edit(cluster, cluster.on(&[4, 2, 3])));
+on_both!(moving, |cluster| edit(
+    cluster,
+    cluster.with_hosts(&[4, 2, 3])
+));
 
 on_both!(growth, |cluster| edit(
     cluster,
-    cluster.on(&[1, 2, 3, 4, 5])
+    cluster.with_hosts(&[1, 2, 3, 4, 5])
 ));
 
 on_both!(shrinking, |cluster| edit(
-    cluster.on(&[1, 2, 3, 4, 5]),
+    cluster.with_hosts(&[1, 2, 3, 4, 5]),
     cluster
 ));
 
 on_both!(replacement, |cluster| {
     let mut world = SimulatedCluster::deployed(cluster.commit());
-    world.replace("node-1");
+    world.replace_host("node-1");
     explore(&world, cluster.commit(), ROLLOUT);
 });
 
@@ -102,29 +105,32 @@ fn options() {
 
 #[test]
 fn the_backups_move() {
-    edit(TEMPLATE, TEMPLATE.on(&[1, 2, 4]));
+    edit(TEMPLATE, TEMPLATE.with_hosts(&[1, 2, 4]));
 }
 
 #[test]
 fn growth_from_one_host() {
-    edit(TEMPLATE.on(&[1]), TEMPLATE);
+    edit(TEMPLATE.with_hosts(&[1]), TEMPLATE);
 }
 
 #[test]
 fn encryption_falls() {
-    edit(TEMPLATE, TEMPLATE.encrypted(Encryption::Offered));
+    edit(TEMPLATE, TEMPLATE.with_encryption(Encryption::Offered));
 }
 
 #[test]
 fn encryption_rises() {
-    edit(LIGHT, LIGHT.encrypted(Encryption::Accepted));
+    edit(
+        LIGHT_TEMPLATE,
+        LIGHT_TEMPLATE.with_encryption(Encryption::Accepted),
+    );
 }
 
 #[test]
 fn restart() {
     commands(TEMPLATE, &["restart shop etcd pg web", "restart shop pg-2"]);
     commands(
-        LIGHT,
+        LIGHT_TEMPLATE,
         &["restart shop redis nats consul", "restart shop web-1"],
     );
 }
@@ -132,7 +138,10 @@ fn restart() {
 #[test]
 fn switchover() {
     commands(TEMPLATE, &["switchover shop pg"]);
-    commands(LIGHT, &["switchover shop redis", "restart shop redis"]);
+    commands(
+        LIGHT_TEMPLATE,
+        &["switchover shop redis", "restart shop redis"],
+    );
 }
 
 on_both!(password_rotation, |cluster| {
@@ -141,7 +150,10 @@ on_both!(password_rotation, |cluster| {
 
 #[test]
 fn certificate_rotation() {
-    for cluster in [TEMPLATE, LIGHT.encrypted(Encryption::Accepted)] {
+    for cluster in [
+        TEMPLATE,
+        LIGHT_TEMPLATE.with_encryption(Encryption::Accepted),
+    ] {
         rotations::explore(cluster.commit(), Some(Phase::Renew));
         rotations::explore(cluster.commit(), Some(Phase::TrustBoth));
     }

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 
 use lurus_spec::plan::{Cost, Kind, Member, MemberAction, Plan, Tls};
 use lurus_spec::targets::CertificateHolder;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
 use crate::backend::checks::{CheckTiming, health_check};
 use crate::backend::served_certificates;
@@ -14,7 +14,7 @@ use crate::step::{Action, Stage, Step, Subject};
 use crate::system::target::On;
 
 /// How many seconds each check may take. No data has to be copied, so a component's own limit would only prolong a failure.
-const TIMEOUT: u64 = 90;
+const CHECK_TIMEOUT: u64 = 90;
 
 pub(crate) struct Canary<'a> {
     on: On,
@@ -41,7 +41,7 @@ impl<'a> Canary<'a> {
                 plan,
                 holder,
                 member: holder.members.first()?,
-                renewal: &holder.tls.serves.as_ref()?.renewal,
+                renewal: &holder.tls.server_certificate.as_ref()?.renewal_cost,
             })
         });
         let mut all: Vec<Self> = all.collect();
@@ -70,12 +70,12 @@ impl<'a> Canary<'a> {
             let path = format!("provided/{}/{}", Tls::FOLDER, member.name);
             let folder = format!("{}/{path}", Hosts::folder(plan));
             let backup = backup_folder(plan, member);
-            trial.push(quoted(&["back_up_certificate", host, &folder, &backup]));
+            trial.push(shell_line(&["back_up_certificate", host, &folder, &backup]));
             trial.push(Hosts::upload(plan, host, &path));
-            undo.push(quoted(&["restore_certificate", host, &folder, &backup]));
+            undo.push(shell_line(&["restore_certificate", host, &folder, &backup]));
         }
-        let command = |act| self.on.target().command(plan, member, &act);
-        let reload = CertificateHolder::reload(self.renewal)
+        let command = |action| self.on.target().command(plan, member, &action);
+        let reload = CertificateHolder::reload_command(self.renewal)
             .and_then(|args| command(MemberAction::Run(args)));
         match (reload, command(MemberAction::Restart)) {
             (Some(reload), Some(restart)) => {
@@ -91,9 +91,13 @@ impl<'a> Canary<'a> {
         }
         trial.extend(loaded);
         let clean_up = (self.on == On::Hosts).then(|| remove_backup(plan, member));
-        trial.extend(self.checks(TIMEOUT).into_iter().chain(clean_up.clone()));
+        trial.extend(
+            self.checks(CHECK_TIMEOUT)
+                .into_iter()
+                .chain(clean_up.clone()),
+        );
         // A component that fails with the old files too must not hold up the next rollout, which may repair it.
-        undo.extend(clean_up.into_iter().chain(self.checks(TIMEOUT)));
+        undo.extend(clean_up.into_iter().chain(self.checks(CHECK_TIMEOUT)));
         let subject = Subject::of(self.holder.workload, member);
         Stage {
             undo: vec![Step::new(
@@ -130,7 +134,7 @@ pub(crate) fn backup_name(member: &Member) -> String {
 /// The line that deletes that folder.
 pub(crate) fn remove_backup(plan: &Plan, member: &Member) -> String {
     let backup = backup_folder(plan, member);
-    quoted(&["ssh", member.host.as_str(), "sudo", "rm", "-rf", &backup])
+    shell_line(&["ssh", member.host.as_str(), "sudo", "rm", "-rf", &backup])
 }
 
 fn backup_folder(plan: &Plan, member: &Member) -> String {

@@ -11,13 +11,13 @@ use lurus_spec::plan::{Kind, MemberCommand, Plan, Workload};
 use lurus_spec::prelude::Cluster;
 use lurus_spec::targets::Target;
 use lurus_spec::targets::encryption::{States, ordered};
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 use super::placement::Placement;
 use super::restart::RollingRestart;
 use crate::backend::runtime;
 use crate::safety::{CheckedPlan, Exception, State, Waivers, check};
-use crate::step::{Action, Reason, Restart, Stage, Step};
+use crate::step::{Action, Restart, RestartReason, Stage, Step};
 use crate::system::outcome::Failure;
 use crate::system::target::On;
 
@@ -37,29 +37,33 @@ pub(crate) fn passes(
         let goal = begun.get(store).copied();
         let goal = goal.unwrap_or(plan.encryption(store).clamp(low, high));
         let from = if goal > low { low } else { high };
-        Some((store.clone(), (from, from.towards(goal))))
+        Some((store.clone(), (from, from.step_towards(goal))))
     });
     let mut all = vec![Pass(first.collect(), None)];
     // Clients go first on the way down and last on the way up, so no pass has both.
-    for is_rising in [true, false] {
+    for is_upgrade in [true, false] {
         while let Some(Pass(last, _)) = all.last() {
             let next = last.iter().map(|(store, (_, at))| {
-                let next = at.towards(plan.encryption(store));
-                let next = if (next > *at) == is_rising { next } else { *at };
+                let next = at.step_towards(plan.encryption(store));
+                let next = if (next > *at) == is_upgrade {
+                    next
+                } else {
+                    *at
+                };
                 (store.clone(), (*at, next))
             });
             match Pass(next.collect(), None) {
-                pass if pass.moves() => all.push(pass),
+                pass if pass.changes_encryption() => all.push(pass),
                 _ => break,
             }
         }
     }
-    all.retain(Pass::moves);
+    all.retain(Pass::changes_encryption);
     all
 }
 
 impl Pass {
-    pub(crate) fn placing(placement: Placement) -> Self {
+    pub(crate) fn for_placement(placement: Placement) -> Self {
         Self(BTreeMap::new(), Some(placement))
     }
 
@@ -68,30 +72,30 @@ impl Pass {
     }
 
     /// The pass that leaves every store in the state from which this one begins.
-    pub(crate) fn before(&self) -> Self {
+    pub(crate) fn starting_pass(&self) -> Self {
         let stores = self.0.iter();
         let stores = stores.map(|(store, (from, _))| (store.clone(), (*from, *from)));
         Self(stores.collect(), None)
     }
 
-    fn steps(&self) -> impl Iterator<Item = (&Name, Encryption, Encryption)> {
+    fn transitions(&self) -> impl Iterator<Item = (&Name, Encryption, Encryption)> {
         let all = self.0.iter().map(|(store, (from, to))| (store, *from, *to));
         all.filter(|(_, from, to)| from != to)
     }
 
-    pub(crate) fn moves(&self) -> bool {
-        self.steps().next().is_some()
+    pub(crate) fn changes_encryption(&self) -> bool {
+        self.transitions().next().is_some()
     }
 
     /// Whether it goes down, so that clients have to change before their servers.
-    pub(crate) fn is_falling(&self) -> bool {
-        self.steps().any(|(_, from, to)| to < from)
+    pub(crate) fn is_downgrade(&self) -> bool {
+        self.transitions().any(|(_, from, to)| to < from)
     }
 
     /// Whether clients change between plain and TLS.
     pub(crate) fn switches_clients(&self) -> bool {
-        self.steps()
-            .any(|(_, from, to)| from.is_used() != to.is_used())
+        self.transitions()
+            .any(|(_, from, to)| from.clients_use_tls() != to.clients_use_tls())
     }
 
     /// `etcd, pg: off → offered`
@@ -99,11 +103,11 @@ impl Pass {
         if let Some(placement) = &self.1 {
             return placement.text();
         }
-        if !self.moves() {
+        if !self.changes_encryption() {
             return "everything but the encryption".to_owned();
         }
         let mut stores: BTreeMap<(Encryption, Encryption), Vec<&str>> = BTreeMap::new();
-        for (store, from, to) in self.steps() {
+        for (store, from, to) in self.transitions() {
             stores.entry((from, to)).or_default().push(store.as_str());
         }
         let each = stores.into_iter();
@@ -112,14 +116,15 @@ impl Pass {
     }
 
     /// Makes a description that of this pass.
-    pub(crate) fn hold(&self, described: &mut Cluster) {
+    pub(crate) fn apply_to_description(&self, described: &mut Cluster) {
         if let Some(placement) = &self.1 {
             placement.apply(described);
         }
         let origin = described.name.origin.clone();
-        let held = self.0.iter();
-        let held = held.map(|(store, (_, to))| (store.clone(), Setting::new(*to, origin.clone())));
-        described.encryption_of.extend(held);
+        let pinned_states = self.0.iter();
+        let pinned_states = pinned_states
+            .map(|(store, (_, to))| (store.clone(), Setting::new(*to, origin.clone())));
+        described.encryption_of.extend(pinned_states);
         described.is_variant = true;
     }
 
@@ -137,17 +142,19 @@ impl Pass {
                     || old.command != new.command
                     || old.tls.is_some() != new.tls.is_some()
             };
-            let is_store = self.steps().any(|(store, ..)| *store == new.component);
+            let is_store = self
+                .transitions()
+                .any(|(store, ..)| *store == new.component);
             new.kind == Kind::Service
                 && (is_store || before.workload(&new.name).is_some_and(differs))
         };
-        let (runtime, leaders) = (&*runtime::of(on, plan), &BTreeSet::new());
+        let (runtime, leaders) = (&*runtime::for_target(on, plan), &BTreeSet::new());
         let mut stages = Vec::new();
         for workload in plan.workloads.iter().filter(restarts) {
             let members = workload.members.iter().map(|member| Restart {
                 workload,
                 member,
-                reason: Reason::Changed,
+                reason: RestartReason::Changed,
                 is_running: true,
             });
             let rolling = RollingRestart {
@@ -158,33 +165,41 @@ impl Pass {
             };
             stages.extend(rolling.stages(&Vec::from_iter(members)));
         }
-        let state = State::running(plan, |_, _| true, leaders);
+        let state = State::assume_healthy(plan, |_, _| true, leaders);
         check(plan, on, state, stages, Exception::Forecast.into())
     }
 
     /// The stage that fails if somebody still uses what this pass closes. It changes nothing.
     pub(crate) fn precheck(&self, target: &dyn Target, plan: &Plan) -> Stage {
-        let closing = self.steps().filter(|(_, _, to)| !to.allows_plain());
+        let closing = self.transitions().filter(|(_, _, to)| !to.allows_plain());
         let steps = closing.filter_map(|(store, ..)| {
-            let asked = plan.encrypted.get(store)?.plaintext_clients.iter();
-            let asked: Vec<String> = asked.flat_map(|one| ordered(target, plan, one)).collect();
+            let client_checks = plan.encryption_states.get(store)?.plaintext_clients.iter();
+            let client_checks: Vec<String> = client_checks
+                .flat_map(|one| ordered(target, plan, one))
+                .collect();
             let args = ["encrypted", store.as_str()].into_iter();
-            let args: Vec<&str> = args.chain(asked.iter().map(String::as_str)).collect();
-            (!asked.is_empty())
-                .then(|| Step::new(Action::NoPlaintext(store.to_string()), vec![quoted(&args)]))
+            let args: Vec<&str> = args
+                .chain(client_checks.iter().map(String::as_str))
+                .collect();
+            (!client_checks.is_empty()).then(|| {
+                Step::new(
+                    Action::NoPlaintext(store.to_string()),
+                    vec![shell_line(&args)],
+                )
+            })
         });
         Stage::of(steps.collect())
     }
 
     /// The stage that changes what members cannot change one at a time.
-    pub(crate) fn orders(&self, target: &dyn Target, plan: &Plan) -> Stage {
-        let line = |order| ordered_line(target, plan, order);
-        let steps = self.steps().filter_map(|(store, from, to)| {
-            let encryption = plan.encrypted.get(store)?;
+    pub(crate) fn cluster_wide_stage(&self, target: &dyn Target, plan: &Plan) -> Stage {
+        let line = |order| order_command(target, plan, order);
+        let steps = self.transitions().filter_map(|(store, from, to)| {
+            let encryption = plan.encryption_states.get(store)?;
             let orders = if to > from {
-                &encryption.rising
+                &encryption.before_raising
             } else {
-                &encryption.falling
+                &encryption.before_lowering
             };
             (!orders.is_empty()).then(|| {
                 Step::new(
@@ -198,10 +213,10 @@ impl Pass {
 }
 
 /// The line that carries out an order.
-pub(crate) fn ordered_line(target: &dyn Target, plan: &Plan, order: &MemberCommand) -> String {
+pub(crate) fn order_command(target: &dyn Target, plan: &Plan, order: &MemberCommand) -> String {
     let args = ordered(target, plan, order);
     let args = args.iter().map(String::as_str);
-    quoted(&["ordered"].into_iter().chain(args).collect::<Vec<_>>())
+    shell_line(&["ordered"].into_iter().chain(args).collect::<Vec<_>>())
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use crate::backend::runtime::Runtime;
 use crate::step::{Action, Stage, Subject};
 
 /// Empty unless one of these members has such a place.
-pub(crate) fn fail_back(runtime: &dyn Runtime, members: &[(&Workload, &Member)]) -> Stage {
+pub(crate) fn fail_back_stage(runtime: &dyn Runtime, members: &[(&Workload, &Member)]) -> Stage {
     let (target, plan) = (runtime.target(), runtime.plan());
     let (members, lines) = members
         .iter()

@@ -5,17 +5,17 @@ use std::collections::BTreeSet;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Kind, Member, Plan, Workload};
 
-use super::fail_back::fail_back;
+use super::fail_back::fail_back_stage;
 use super::maintenance::Maintenance;
 use super::maintenance::state::HostState;
 use super::restart::RollingRestart;
 use crate::backend::members::step_down;
 use crate::backend::runtime::{self, Runtime, States};
-use crate::observe::hosts::{LOCAL, Observed};
+use crate::observe::hosts::{LOCAL_HOST, Observed};
 use crate::safety::{
-    CheckedPlan, Exception, Risk, State, Waivers, admission, check, healthy, primaries,
+    CheckedPlan, Exception, Risk, State, Waivers, admission, check, health_gate, primaries,
 };
-use crate::step::{Reason, Restart, Stage, Step, Watch};
+use crate::step::{LeaderWatch, Restart, RestartReason, Stage, Step};
 use crate::system::outcome::Failure;
 use crate::system::target::On;
 
@@ -45,19 +45,19 @@ impl<'a> InPlace<'a> {
         waivers: Waivers,
     ) -> Result<Self, Failure> {
         let mut unreachable = observed.unknown_hosts();
-        unreachable.remove(LOCAL);
+        unreachable.remove(LOCAL_HOST);
         let hosts = observed
             .hosts
             .iter()
-            .filter(|(name, _)| *name != LOCAL && !unreachable.contains_key(name.as_str()));
+            .filter(|(name, _)| *name != LOCAL_HOST && !unreachable.contains_key(name.as_str()));
         let hosts = Vec::from_iter(hosts.map(|(name, facts)| HostState::of(name, facts)));
         let states = match on {
             On::Hosts => Ok(observed.states(plan)),
             On::Local | On::K3s => observed.all_states(plan),
         };
         // A member that is stuck, or whose host is out, may not answer. Each is asked again before it stops.
-        let is_tolerant = waivers.cover(Risk::UnknownPrimary)
-            || hosts.iter().any(|host| host.out.is_some())
+        let is_tolerant = waivers.covers(Risk::UnknownPrimary)
+            || hosts.iter().any(|host| host.out_of_service.is_some())
             || states
                 .iter()
                 .flatten()
@@ -73,8 +73,8 @@ impl<'a> InPlace<'a> {
             hosts,
             unreachable: unreachable.collect(),
             states,
-            leaders: primaries::among(observed, plan, on, is_tolerant, plan.members())
-                .map_err(primaries::name_waiver)?,
+            leaders: primaries::primaries_among(observed, plan, on, is_tolerant, plan.members())
+                .map_err(primaries::add_waiver_hint)?,
             observed: observed.clone(),
             waivers,
         })
@@ -82,7 +82,7 @@ impl<'a> InPlace<'a> {
 
     pub(crate) fn restart(&self, names: &[&Name]) -> Result<CheckedPlan, Failure> {
         let (plan, runtime) = (self.plan, &*self.runtime);
-        let states = admission::ensure_known(&self.states)?;
+        let states = admission::ensure_states_known(&self.states)?;
         let mut stages = Vec::new();
         for start_step in &plan.order {
             let chosen = Vec::from_iter(plan.members().filter(|(group, one)| {
@@ -97,7 +97,7 @@ impl<'a> InPlace<'a> {
             let members = chosen.iter().map(|&(workload, member)| Restart {
                 workload,
                 member,
-                reason: Reason::Requested,
+                reason: RestartReason::Requested,
                 is_running: state(member).is_some_and(|state| state.is_running),
             });
             // A replica that is stuck cannot say that it is none.
@@ -108,13 +108,15 @@ impl<'a> InPlace<'a> {
                 runtime,
                 component: &start_step.component,
                 leaders: &self.leaders,
-                waivers: self.waivers.and(is_stuck.then_some(Exception::Repair)),
+                waivers: self
+                    .waivers
+                    .with_exception(is_stuck.then_some(Exception::Repair)),
             };
             stages.extend(rolling.stages(&members.collect::<Vec<_>>()));
-            stages.push(healthy(&start_step.component));
+            stages.push(health_gate(&start_step.component));
             // It needs a healthy component.
-            if !self.waivers.cover(Risk::SkippedCheck) {
-                stages.push(fail_back(runtime, &chosen));
+            if !self.waivers.covers(Risk::SkippedCheck) {
+                stages.push(fail_back_stage(runtime, &chosen));
             }
         }
         stages.retain(|stage| !stage.is_empty());
@@ -122,7 +124,7 @@ impl<'a> InPlace<'a> {
     }
 
     /// Stops or starts instances.
-    pub(crate) fn toggle(
+    pub(crate) fn stop_or_start(
         &self,
         members: &[(&Workload, &Member)],
         step: Toggle,
@@ -148,14 +150,14 @@ impl<'a> InPlace<'a> {
         let (plan, on) = (self.plan, self.on);
         let step = step_down(&*self.runtime, group, primary);
         let mut stage = step
-            .ok_or_else(|| no_switchover(&group.component))?
+            .ok_or_else(|| no_switchover_error(&group.component))?
             .into_stage();
-        stage.watch = Watch::of(on.target(), plan, &group.component, true);
+        stage.leader_watch = LeaderWatch::of(on.target(), plan, &group.component, true);
         self.check(vec![stage], &self.leaders, Waivers::default())
     }
 
     /// The hosts with these names. Fails unless they answer, and at least one host does.
-    pub(crate) fn named(&self, named: &[String]) -> Result<Vec<&HostState>, Failure> {
+    pub(crate) fn resolve_hosts(&self, named: &[String]) -> Result<Vec<&HostState>, Failure> {
         let (name, hosts, unreachable) = (&self.plan.folder, &self.hosts, &self.unreachable);
         let known = hosts.iter().map(|host| host.name.as_str());
         let known: Vec<&str> = known
@@ -182,7 +184,7 @@ impl<'a> InPlace<'a> {
         chosen: &[&HostState],
         updates: bool,
     ) -> Result<CheckedPlan, Failure> {
-        self.check_hosts(self.maintenance(updates).reboots(chosen))
+        self.check_hosts(self.maintenance(updates).reboot_stages(chosen))
     }
 
     pub(crate) fn begin_maintenance(&self, host: &HostState) -> Result<CheckedPlan, Failure> {
@@ -199,13 +201,15 @@ impl<'a> InPlace<'a> {
                 && members.any(|(_, one)| one.host.as_str() == other.name)
         };
         let is_last = self.unreachable.is_empty()
-            && others.all(|other| other.out.is_none() && !is_empty(other));
+            && others.all(|other| other.out_of_service.is_none() && !is_empty(other));
         self.check_hosts(self.maintenance(false).end(host, is_last))
     }
 
     fn check_hosts(&self, stages: Vec<Stage>) -> Result<CheckedPlan, Failure> {
-        let is_out = self.hosts.iter().any(|host| host.out.is_some());
-        let waivers = self.waivers.and(is_out.then_some(Exception::HostIsOut));
+        let is_out_of_service = self.hosts.iter().any(|host| host.out_of_service.is_some());
+        let waivers = self
+            .waivers
+            .with_exception(is_out_of_service.then_some(Exception::HostIsOut));
         // Each member is asked for its role when its host's turn comes.
         self.check(stages, &BTreeSet::new(), waivers)
     }
@@ -220,18 +224,18 @@ impl<'a> InPlace<'a> {
         check(self.plan, self.on, state, stages, waivers)
     }
 
-    fn maintenance(&self, updates: bool) -> Maintenance<'_> {
+    fn maintenance(&self, installs_updates: bool) -> Maintenance<'_> {
         Maintenance {
             runtime: &*self.runtime,
             on: self.on,
             leaders: self.leaders.clone(),
             waivers: self.waivers,
-            updates,
+            installs_updates,
         }
     }
 }
 
-pub(crate) fn no_switchover(component: &Name) -> Failure {
+pub(crate) fn no_switchover_error(component: &Name) -> Failure {
     Failure::Usage(format!(
         "{component} has no automatic switchover: see \"Maintenance\" on its runbook page"
     ))

@@ -18,14 +18,14 @@ use crate::backend::checks::CheckTiming;
 use crate::backend::image_check;
 use crate::backend::runtime::{LocalRuntime, Runtime as _, States};
 use crate::observe::alerts::Alerts;
-use crate::observe::departures::is_served;
+use crate::observe::departures::is_user_facing;
 use crate::safety::{CheckedPlan, Exception, State, Waivers, check};
-use crate::step::{Reason, Restart, Stage};
+use crate::step::{Restart, RestartReason, Stage};
 use crate::system::outcome::Failure;
 use crate::system::target::On;
 
 /// How many seconds a cluster may take to start, unless somebody says otherwise.
-pub(crate) const TIMEOUT: u64 = 180;
+pub(crate) const START_TIMEOUT: u64 = 180;
 
 /// `up` does not know what has changed, and leaves settings of a whole component to the runbook.
 pub(crate) const CHECK_TIMING: CheckTiming = CheckTiming {
@@ -36,7 +36,7 @@ pub(crate) const CHECK_TIMING: CheckTiming = CheckTiming {
 pub(crate) struct Up<'a> {
     pub(crate) runtime: &'a LocalRuntime<'a>,
     /// The compose file of the whole cluster.
-    pub(crate) file: &'a Utf8Path,
+    pub(crate) compose_file: &'a Utf8Path,
     pub(crate) pass: &'a Pass,
     pub(crate) at_once: bool,
     pub(crate) skips_migrations: bool,
@@ -44,7 +44,7 @@ pub(crate) struct Up<'a> {
     pub(crate) leaders: BTreeSet<String>,
     pub(crate) alerts: Option<Alerts>,
     /// The components whose check fails now. They may need this very change.
-    pub(crate) failing: BTreeSet<Name>,
+    pub(crate) failing_components: BTreeSet<Name>,
 }
 
 impl<'a> Up<'a> {
@@ -53,15 +53,15 @@ impl<'a> Up<'a> {
         if self.at_once {
             return Vec::new();
         }
-        let mut groups = outdated(self.runtime.plan(), &self.states);
-        if self.pass.is_falling() {
+        let mut groups = outdated_members(self.runtime.plan(), &self.states);
+        if self.pass.is_downgrade() {
             groups.reverse();
         }
         groups
     }
 
     /// Whether the check of a component is about others, so that it passes only while nothing restarts.
-    pub(crate) fn watches(&self, component: &Name) -> bool {
+    pub(crate) fn is_monitor(&self, component: &Name) -> bool {
         let mut order = self.runtime.plan().order.iter();
         order.any(|start_step| &start_step.component == component && start_step.watches)
     }
@@ -69,19 +69,21 @@ impl<'a> Up<'a> {
     pub(crate) fn plan(&self) -> Result<CheckedPlan, Failure> {
         let (plan, states) = (self.runtime.plan(), &self.states);
         let mut stages = vec![
-            image_check::on_local(plan, self.file),
+            image_check::local_stage(plan, self.compose_file),
             self.pass.precheck(&Local, plan),
-            self.pass.orders(&Local, plan),
+            self.pass.cluster_wide_stage(&Local, plan),
         ];
-        let mut due = migrations::due(plan, states, self.skips_migrations);
+        let mut pending_migrations =
+            migrations::pending_migrations(plan, states, self.skips_migrations);
         let mut migrate = |component: &Name| -> Vec<Stage> {
-            let due = due.before(component).into_iter();
-            due.flat_map(|one| migrations::stages(plan, self.file.as_str(), states, one))
+            let pending_migrations = pending_migrations.take_required_by(component).into_iter();
+            pending_migrations
+                .flat_map(|one| migrations::stages(plan, self.compose_file.as_str(), states, one))
                 .collect()
         };
         for members in self.restarts() {
             stages.extend(migrate(&members[0].workload.component));
-            stages.extend(self.rolling(&members));
+            stages.extend(self.rolling_stages(&members));
         }
         // Those of services that Compose starts.
         stages.extend(
@@ -92,22 +94,26 @@ impl<'a> Up<'a> {
         stages.retain(|stage| !stage.is_empty());
         let mut state = State::new(plan, states, &[].into(), &self.leaders);
         state.alerts.clone_from(&self.alerts);
-        state.failing = self.failing.iter().map(Name::to_string).collect();
+        state.failing_components = self
+            .failing_components
+            .iter()
+            .map(Name::to_string)
+            .collect();
         let components = plan
             .order
             .iter()
             .map(|start_step| start_step.component.to_string());
-        (state.older, state.leaves_settings) = (components.collect(), true);
+        (state.with_older_image, state.skips_settings) = (components.collect(), true);
         check(plan, On::Local, state, stages, Exception::Up.into())
     }
 
     /// A sentence for each safeguard that the plan does without.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::from_iter(self.failing.iter().map(|component| {
+        let mut warnings = Vec::from_iter(self.failing_components.iter().map(|component| {
             format!("{component} is not checked between its members: its check does not pass now")
         }));
         for one in self.restarts().concat() {
-            if let Some(why) = self.cannot_switch_over(&one) {
+            if let Some(why) = self.switchover_waiver_reason(&one) {
                 let name = one.name();
                 warnings.push(format!(
                     "{name} restarts even if its switchover fails: {why}"
@@ -118,21 +124,22 @@ impl<'a> Up<'a> {
     }
 
     /// The members that serve clients, and that Compose recreates together after the plan.
-    pub(crate) fn interrupted(&self) -> Vec<&'a str> {
+    pub(crate) fn interrupted_members(&self) -> Vec<&'a str> {
         let rolled = self.restarts().concat();
         let served = self
             .runtime
             .plan()
             .members()
-            .filter(|(group, _)| is_served(group));
+            .filter(|(group, _)| is_user_facing(group));
         let names = served.map(|(_, member)| member.name.as_str());
-        let left = names.filter(|name| rolled.iter().all(|one| one.name() != *name));
-        left.filter(|name| is_outdated(&self.states, name))
+        let remaining = names.filter(|name| rolled.iter().all(|one| one.name() != *name));
+        remaining
+            .filter(|name| is_outdated(&self.states, name))
             .collect()
     }
 
     /// Why a failed switchover of this member must not stop `up`.
-    fn cannot_switch_over(&self, one: &Restart<'_>) -> Option<&'static str> {
+    fn switchover_waiver_reason(&self, one: &Restart<'_>) -> Option<&'static str> {
         one.workload.switchover.as_ref()?;
         let peers = one
             .workload
@@ -149,11 +156,11 @@ impl<'a> Up<'a> {
         }
     }
 
-    fn rolling(&self, members: &[Restart<'_>]) -> Vec<Stage> {
+    fn rolling_stages(&self, members: &[Restart<'_>]) -> Vec<Stage> {
         let component = &members[0].workload.component;
         let (broken, others): (Vec<Restart<'_>>, Vec<Restart<'_>>) = members
             .iter()
-            .partition(|one| self.cannot_switch_over(one).is_some());
+            .partition(|one| self.switchover_waiver_reason(one).is_some());
         let rolling = |waivers| RollingRestart {
             runtime: self.runtime,
             component,
@@ -172,14 +179,15 @@ fn is_outdated(states: &States, member: &str) -> bool {
 }
 
 /// The members that run with older files, group by group in the order of the plan.
-fn outdated<'p>(plan: &'p Plan, states: &States) -> Vec<Vec<Restart<'p>>> {
+fn outdated_members<'p>(plan: &'p Plan, states: &States) -> Vec<Vec<Restart<'p>>> {
     let groups = plan.order.iter().flat_map(|start_step| {
         let workloads = plan.workloads.iter();
         workloads.filter(|workload| workload.component == start_step.component)
     });
     let can_spare_one = |workload: &&Workload| {
-        let declared = plan.declared.get(&workload.name);
-        workload.kind == Kind::Service && declared.is_some_and(|declared| declared.spare > 0)
+        let declared = plan.declared_groups.get(&workload.name);
+        workload.kind == Kind::Service
+            && declared.is_some_and(|declared| declared.tolerated_failures > 0)
     };
     let groups = groups.filter(can_spare_one).map(|workload| {
         let members = workload
@@ -189,7 +197,7 @@ fn outdated<'p>(plan: &'p Plan, states: &States) -> Vec<Vec<Restart<'p>>> {
         let restarts = members.map(|member| Restart {
             workload,
             member,
-            reason: Reason::Changed,
+            reason: RestartReason::Changed,
             is_running: true,
         });
         restarts.collect::<Vec<_>>()
@@ -226,14 +234,14 @@ mod tests {
             });
             let mut up = Up {
                 runtime: &runtime,
-                file: "local.yml".into(),
+                compose_file: "local.yml".into(),
                 pass: &pass,
                 at_once: false,
                 skips_migrations: false,
                 states: states.collect(),
                 leaders: ["pg-1".to_owned()].into(),
                 alerts: None,
-                failing: ["pg".parse().unwrap()].into(),
+                failing_components: ["pg".parse().unwrap()].into(),
             };
             let checked = up.plan().unwrap();
             let restarts = checked.stages().iter().filter_map(|stage| {
@@ -250,9 +258,9 @@ mod tests {
             });
             assert_eq!(Vec::from_iter(restarts).join(" "), expected);
             assert_eq!(up.warnings().len(), 1 + forced);
-            assert!(up.interrupted().is_empty());
+            assert!(up.interrupted_members().is_empty());
             up.at_once = true;
-            assert_eq!(up.interrupted().len(), expected.split(' ').count());
+            assert_eq!(up.interrupted_members().len(), expected.split(' ').count());
         }
     }
 
@@ -265,7 +273,7 @@ mod tests {
             if path.as_str().starts_with("minimal/local/") && is_compose_file(path.as_str()) {
                 files
                     .services
-                    .extend(ComposeFile::read(&file.text).unwrap().services);
+                    .extend(ComposeFile::parse(&file.text).unwrap().services);
             }
         }
         let (same, other) = ("a".repeat(64), "b".repeat(64));
@@ -295,8 +303,8 @@ mod tests {
         let outdated = |state: &str| {
             let observer = Observer::with_runner(plan, On::Local, |_| Ok(state.to_owned()));
             let mut observed = observer.observe(&[Topic::Containers]);
-            observed.hosts.get_mut("").unwrap().described = files.clone();
-            outdated(plan, &observed.states(plan))
+            observed.hosts.get_mut("").unwrap().described_services = files.clone();
+            outdated_members(plan, &observed.states(plan))
         };
         let groups = outdated(&state);
         let names = groups

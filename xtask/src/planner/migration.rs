@@ -3,7 +3,7 @@
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Member, Plan, Workload};
 use lurus_spec::targets::Target;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 use crate::step::{Action, Stage, Step};
 
@@ -11,30 +11,34 @@ use crate::step::{Action, Stage, Step};
 #[derive(Debug)]
 pub(crate) struct Migrations<'p> {
     plan: &'p Plan,
-    due: Vec<&'p Workload>,
+    pending: Vec<&'p Workload>,
 }
 
 impl<'p> Migrations<'p> {
     /// Those of the workloads of which no instance runs the new release. One that does was started after the migration.
-    pub(crate) fn due(plan: &'p Plan, is_new: impl Fn(&Workload) -> bool) -> Self {
+    pub(crate) fn find_pending(plan: &'p Plan, is_new: impl Fn(&Workload) -> bool) -> Self {
         let all = plan.migrations().map(|(workload, _)| workload);
-        let due = all.filter(|workload| is_new(workload)).collect();
-        Self { plan, due }
+        let pending = all.filter(|workload| is_new(workload)).collect();
+        Self { plan, pending }
     }
 
     /// Takes those that a component has to wait for.
-    pub(crate) fn before(&mut self, component: &Name) -> Vec<&'p Workload> {
+    pub(crate) fn take_required_by(&mut self, component: &Name) -> Vec<&'p Workload> {
         let workloads = &self.plan.workloads;
         let is_awaited = |migrating: &mut &Workload| {
             let mut own = workloads.iter().filter(|own| own.component == *component);
-            own.any(|own| own.awaits(migrating))
+            own.any(|own| own.awaits_migration_of(migrating))
         };
-        self.due.extract_if(.., is_awaited).collect()
+        self.pending.extract_if(.., is_awaited).collect()
     }
 }
 
 /// The lines that fail while a store refuses the migration of a workload, or cannot be asked.
-pub(crate) fn guards(target: &dyn Target, plan: &Plan, migrating: &Workload) -> Vec<String> {
+pub(crate) fn guard_commands(
+    target: &dyn Target,
+    plan: &Plan,
+    migrating: &Workload,
+) -> Vec<String> {
     let lines = plan.workloads.iter().flat_map(|store| {
         let guards = store.migration_guards.iter();
         let guards = guards.filter(|guard| guard.clients.contains(&migrating.component));
@@ -49,14 +53,14 @@ pub(crate) fn guards(target: &dyn Target, plan: &Plan, migrating: &Workload) -> 
 }
 
 /// The line that runs a migration by `run`. If that fails, the members of its stores that are `is_there` tell what has blocked it.
-pub(crate) fn diagnosed(
+pub(crate) fn with_diagnostics(
     target: &dyn Target,
     plan: &Plan,
     migrating: &Workload,
     run: String,
     is_there: impl Fn(&Member) -> bool,
 ) -> String {
-    let mut asked = String::new();
+    let mut probe_script = String::new();
     for (store, command) in plan.migration_diagnoses(migrating) {
         let members = store.members.iter().filter(|member| is_there(member));
         let lines =
@@ -64,12 +68,12 @@ pub(crate) fn diagnosed(
         let args = ["any_of"]
             .into_iter()
             .chain(lines.iter().map(String::as_str));
-        asked += &quoted(&Vec::from_iter(args));
-        asked += " || true; ";
+        probe_script += &shell_line(&Vec::from_iter(args));
+        probe_script += " || true; ";
     }
-    match asked.is_empty() {
+    match probe_script.is_empty() {
         true => run,
-        false => format!("{run} || {{ failed=$?; {asked}(exit $failed); }}"),
+        false => format!("{run} || {{ failed=$?; {probe_script}(exit $failed); }}"),
     }
 }
 
@@ -81,7 +85,7 @@ pub(crate) fn stage(workload: &Workload, lines: Vec<String>) -> Stage {
         .as_ref()
         .map_or(0, |migration| migration.timeout.as_secs());
     let mut stage = Step::new(Action::Migrate(name.to_string()), lines)
-        .allowing(timeout)
+        .with_extra_time(timeout)
         .into_stage();
     stage.notes.push(format!(
         "the migration of {name} is never undone: the previous release has to work with the new schema"

@@ -9,11 +9,11 @@ use lurus_spec::literal::{HostName, Name};
 use lurus_spec::model::Host;
 use lurus_spec::plan::Plan;
 use lurus_spec::prelude::Cluster;
-use lurus_spec::settings::pinned_members::{hold, pinned_host, recorded_host};
+use lurus_spec::settings::pinned_members::{pin_member, pinned_host, recorded_host};
 use lurus_spec::settings::{NAME, Record};
 
 use crate::changes::relocated::{is_numbered, is_rebuilt};
-use crate::observe::departures::{Departure, leaves_last, misplaced};
+use crate::observe::departures::{Departure, leaves_last, misplaced_members};
 use crate::observe::hosts::Observed;
 
 /// The members of one component that leave one host.
@@ -39,7 +39,7 @@ impl Placement {
     pub(crate) fn apply(&self, cluster: &mut Cluster) {
         for batch in &self.pinned {
             for member in &batch.members {
-                hold(cluster, &batch.component, member, &batch.from);
+                pin_member(cluster, &batch.component, member, &batch.from);
             }
         }
     }
@@ -55,7 +55,7 @@ impl Placement {
 /// Empty if one pass is enough.
 pub(crate) fn passes(plan: &Plan, observed: &Observed) -> Vec<Placement> {
     let mut by_component: BTreeMap<&Name, Vec<Departure<'_>>> = BTreeMap::new();
-    for one in misplaced(plan, observed) {
+    for one in misplaced_members(plan, observed) {
         let own = by_component.entry(&one.workload.component);
         own.or_default().push(one);
     }
@@ -83,12 +83,12 @@ pub(crate) fn passes(plan: &Plan, observed: &Observed) -> Vec<Placement> {
 
 /// Those of one component, in the order in which they move.
 fn batches(plan: &Plan, observed: &Observed, departures: &[Departure<'_>]) -> Vec<Batch> {
-    let is_due = |one: &&Departure<'_>| {
+    let is_pending = |one: &&Departure<'_>| {
         one.successor
             .is_some_and(|new| !observed.has_container(new))
     };
-    let due = || departures.iter().filter(is_due);
-    let mut stores = Vec::from_iter(due().filter(|one| {
+    let pending = || departures.iter().filter(is_pending);
+    let mut stores = Vec::from_iter(pending().filter(|one| {
         one.workload.members.len() > 1 && one.workload.membership.transfer.is_some()
     }));
     // A member that is down costs nothing more, and one that an interrupted rollout has started may not have caught up.
@@ -99,10 +99,10 @@ fn batches(plan: &Plan, observed: &Observed, departures: &[Departure<'_>]) -> Ve
             one.member.index,
         )
     });
-    let mut seen = BTreeSet::new();
-    let firsts = stores.iter().filter(|one| seen.insert(one.host()));
-    let batches = firsts.filter_map(|first| {
-        let members = due().filter(|one| one.host() == first.host());
+    let mut seen_hosts = BTreeSet::new();
+    let first_per_host = stores.iter().filter(|one| seen_hosts.insert(one.host()));
+    let batches = first_per_host.filter_map(|first| {
+        let members = pending().filter(|one| one.host() == first.host());
         let moves = stores.iter().filter(|one| one.host() == first.host());
         let moves = moves.filter_map(|one| one.successor);
         Some(Batch {
@@ -145,7 +145,7 @@ fn is_resizing(
 /// The members that an interrupted pass has moved may not have caught up.
 fn is_held_by_unfinished_pass(observed: &Observed, batch: &Batch) -> bool {
     let unfinished = observed.hosts.values().filter(|facts| facts.is_unfinished);
-    let installed = unfinished.filter_map(|facts| facts.attempts.first()?.get(NAME));
+    let installed = unfinished.filter_map(|facts| facts.attempted_files.first()?.get(NAME));
     installed.map(|text| Record::parse(text)).any(|record| {
         let mut members = batch.members.iter();
         members.any(|member| pinned_host(&record, &batch.component, member).is_some())

@@ -16,7 +16,7 @@ use lurus_spec::plan::automation::{AutomatedStep, Automation, Effect, Values};
 use lurus_spec::plan::{Member, MemberAction, Plan};
 
 pub(crate) use self::resume::{Abandonment, Start, match_journal};
-pub(crate) use self::stages::{STOPPED_BEFORE, StepObservation, label};
+pub(crate) use self::stages::{STOPPED_BEFORE_KEY, StepObservation, label};
 use crate::observe::journal::Journals;
 use crate::safety::{CheckedPlan, Exception, Holds, State, check};
 use crate::step::Stage;
@@ -34,13 +34,13 @@ pub(crate) struct Procedure<'a> {
     pub(crate) title: String,
     pub(crate) command: &'a str,
     /// The hosts that the operator has declared down; `None` for a command that has no `--without`.
-    pub(crate) without: Option<&'a [String]>,
+    pub(crate) down_hosts: Option<&'a [String]>,
     /// The file on this machine that takes its stream.
-    pub(crate) file: Option<&'a Utf8Path>,
+    pub(crate) stream_file: Option<&'a Utf8Path>,
 }
 
 /// One phase of a procedure, without its lines.
-pub(crate) struct Outline<'a> {
+pub(crate) struct PhaseOutline<'a> {
     /// `None` for a phase that only updates the journal.
     pub(crate) step: Option<&'a AutomatedStep>,
     pub(crate) plan: CheckedPlan,
@@ -52,7 +52,7 @@ pub(crate) struct Outline<'a> {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Checkpoint {
     /// How many steps have succeeded.
-    pub(crate) done: usize,
+    pub(crate) completed_steps: usize,
     /// Whether the hosts need the journal by now.
     pub(crate) is_recorded: bool,
     /// Whether there is nothing to resume if the product refuses this step.
@@ -72,13 +72,14 @@ impl<'a> Procedure<'a> {
 
     /// Whether a step changes nothing that clients or other commands use.
     pub(crate) fn has_no_side_effects(&self, step: &AutomatedStep) -> bool {
-        step.effect == Effect::Scratch || step.effect == Effect::Stream && self.file.is_some()
+        step.effect == Effect::Scratch
+            || step.effect == Effect::Stream && self.stream_file.is_some()
     }
 
     /// Whether any step from this one on overwrites data.
-    pub(crate) fn overwrites(&self, from: usize) -> bool {
-        let mut left = self.steps()[from..].iter();
-        left.any(|step| {
+    pub(crate) fn overwrites_data(&self, from: usize) -> bool {
+        let mut remaining = self.steps()[from..].iter();
+        remaining.any(|step| {
             matches!(step.effect, Effect::Destroy | Effect::Stream)
                 && !self.has_no_side_effects(step)
         })
@@ -96,7 +97,8 @@ impl<'a> Procedure<'a> {
 
     /// Whether its outages depend on which members run.
     pub(crate) fn interrupts_members(&self) -> bool {
-        let interrupts = |step| stops_any(step) || acts(step).contains(&MemberAction::Restart);
+        let interrupts =
+            |step| stops_any(step) || member_actions(step).contains(&MemberAction::Restart);
         !self.sets_up_hosts() && self.steps().iter().any(interrupts)
     }
 
@@ -106,23 +108,23 @@ impl<'a> Procedure<'a> {
         from: usize,
         values: &Values,
         running: &BTreeSet<String>,
-    ) -> Result<Vec<Outline<'a>>, Failure> {
+    ) -> Result<Vec<PhaseOutline<'a>>, Failure> {
         let mut cluster = self.cluster(running);
         let mut phases = Vec::new();
         let mut is_committed = self.journals.unfinished.is_some();
         let (mut is_recorded, mut is_locked) = (is_committed, false);
-        let journal_only = |checkpoint| Outline {
+        let journal_only = |checkpoint| PhaseOutline {
             step: None,
             plan: CheckedPlan::default(),
             needs_lock: true,
             checkpoint,
         };
-        for (done, step) in self.steps().iter().enumerate().skip(from) {
+        for (completed_steps, step) in self.steps().iter().enumerate().skip(from) {
             is_locked |= !self.has_no_side_effects(step);
             // After a precaution such as a backup, the checks would find other values.
-            is_recorded |= step.effect == Effect::Trial || is_point_of_no_return(step);
+            is_recorded |= step.effect == Effect::Precaution || is_point_of_no_return(step);
             let checkpoint = Checkpoint {
-                done,
+                completed_steps,
                 is_recorded,
                 may_be_refused: !is_committed && !is_rollout(step) && is_atomic(step),
             };
@@ -130,8 +132,8 @@ impl<'a> Procedure<'a> {
             // A rollout takes the lock itself. Around it, the journal keeps other commands out.
             phases.extend(is_rollout(step).then(|| journal_only(checkpoint)));
             let plan = self.check(cluster, self.expected_stages(step, values, running))?;
-            cluster = plan.after();
-            phases.push(Outline {
+            cluster = plan.state_after();
+            phases.push(PhaseOutline {
                 step: Some(step),
                 plan,
                 needs_lock: is_locked && !is_rollout(step),
@@ -140,7 +142,7 @@ impl<'a> Procedure<'a> {
         }
         if is_locked || is_recorded {
             phases.push(journal_only(Checkpoint {
-                done: self.steps().len(),
+                completed_steps: self.steps().len(),
                 is_recorded: false,
                 may_be_refused: false,
             }));
@@ -159,7 +161,7 @@ impl<'a> Procedure<'a> {
     /// Members that run count as healthy: they may be unhealthy only because of what the procedure repairs.
     pub(crate) fn cluster(&self, running: &BTreeSet<String>) -> State {
         let runs = |_: &_, member: &Member| running.contains(member.name.as_str());
-        let mut state = State::running(self.plan, runs, &BTreeSet::new());
+        let mut state = State::assume_healthy(self.plan, runs, &BTreeSet::new());
         state.holds = Holds::abandoned(&self.journals.abandoned);
         state
     }
@@ -177,9 +179,9 @@ pub(crate) fn is_rollout(step: &AutomatedStep) -> bool {
     matches!(step.effect, Effect::SetUp | Effect::Deploy)
 }
 
-fn acts(step: &AutomatedStep) -> Vec<MemberAction> {
-    let acts = step.actions(&Values::new()).unwrap_or_default();
-    acts.into_iter().map(|(_, _, act)| act).collect()
+fn member_actions(step: &AutomatedStep) -> Vec<MemberAction> {
+    let actions = step.actions(&Values::new()).unwrap_or_default();
+    actions.into_iter().map(|(_, _, action)| action).collect()
 }
 
 /// Whether a step stops other members than the clients of a store.
@@ -189,15 +191,15 @@ fn stops_members(step: &AutomatedStep) -> bool {
 
 /// Whether a step of a restore stops the members that have the data. Those of a service with volumes are also its clients.
 fn stops_store(plan: &Plan, automation: &Automation, step: &AutomatedStep) -> bool {
-    let acts = step.actions(&Values::new()).unwrap_or_default();
-    let mut members = acts.iter().filter_map(|(_, name, _)| plan.member(name));
+    let actions = step.actions(&Values::new()).unwrap_or_default();
+    let mut members = actions.iter().filter_map(|(_, name, _)| plan.member(name));
     automation.verb == "restore"
         && stops_any(step)
         && members.any(|(group, _)| group.component.as_str() == automation.subject)
 }
 
 /// Whether a step acts on the clients of a store, and so can do without those on a host that is down.
-fn is_of_clients(step: &AutomatedStep) -> bool {
+fn acts_on_clients(step: &AutomatedStep) -> bool {
     matches!(
         step.effect,
         Effect::Restart | Effect::StopClients | Effect::StartClients
@@ -205,18 +207,18 @@ fn is_of_clients(step: &AutomatedStep) -> bool {
 }
 
 fn stops_any(step: &AutomatedStep) -> bool {
-    let stops = |act: &MemberAction| {
+    let stops = |action: &MemberAction| {
         matches!(
-            act,
-            MemberAction::Stop | MemberAction::Pause | MemberAction::Erase
+            action,
+            MemberAction::Stop | MemberAction::Pause | MemberAction::EraseVolumes
         )
     };
-    acts(step).iter().any(stops)
+    member_actions(step).iter().any(stops)
 }
 
 /// Whether a step that fails has changed nothing. Of several destructive commands, the first may have succeeded.
 fn is_atomic(step: &AutomatedStep) -> bool {
-    !stops_any(step) && (step.effect != Effect::Destroy || acts(step).len() == 1)
+    !stops_any(step) && (step.effect != Effect::Destroy || member_actions(step).len() == 1)
 }
 
 /// Whether the procedure has to be finished once this step has begun.

@@ -16,7 +16,7 @@ use crate::backend::crashes;
 use crate::backend::members::RestartSteps;
 use crate::backend::runtime::{Readiness, Runtime};
 use crate::safety::{Risk, Waivers};
-use crate::step::{Action, Restart, Stage, Subject, Watch};
+use crate::step::{Action, LeaderWatch, Restart, Stage, Subject};
 
 /// A rolling restart of one component.
 #[derive(Clone, Copy)]
@@ -29,31 +29,34 @@ pub(crate) struct RollingRestart<'a> {
 }
 
 /// Members of one host that restart together.
-type Unit<'p> = Vec<Restart<'p>>;
+type RestartUnit<'p> = Vec<Restart<'p>>;
 
 impl RollingRestart<'_> {
     /// The stages in which these members restart.
     pub(crate) fn stages(&self, members: &[Restart<'_>]) -> Vec<Stage> {
-        let (down, mut running) = units(members);
+        let (down, mut running) = split_into_units(members);
         // They may wait for one another.
         let mut stages = vec![self.batch(&down)];
         running.sort_by_cached_key(|(slot, unit)| self.rank(*slot, unit));
         let ranks =
             running.chunk_by(|one, next| self.rank(one.0, &one.1) == self.rank(next.0, &next.1));
-        let at_once = self.at_once();
+        let max_unavailable = self.max_unavailable();
         let mut done = Vec::new();
-        for (at, batch) in ranks.flat_map(|same| same.chunks(at_once)).enumerate() {
-            let batch: Vec<Unit<'_>> = batch.iter().map(|(_, unit)| unit.clone()).collect();
+        for (at, batch) in ranks
+            .flat_map(|same| same.chunks(max_unavailable))
+            .enumerate()
+        {
+            let batch: Vec<RestartUnit<'_>> = batch.iter().map(|(_, unit)| unit.clone()).collect();
             stages.push(self.batch(&batch));
             done.extend(batch.concat());
-            stages.push(self.no_crashes(&done, at == 0));
+            stages.push(self.crash_check_stage(&done, at == 0));
         }
         stages.retain(|stage| !stage.is_empty());
         stages
     }
 
     /// The stage that fails if an instance has crashed since its release, and then rolls all of them back, one at a time.
-    pub(crate) fn no_crashes(&self, released: &[Restart<'_>], is_first: bool) -> Stage {
+    pub(crate) fn crash_check_stage(&self, released: &[Restart<'_>], is_first: bool) -> Stage {
         let checks = released
             .iter()
             .filter_map(|one| crashes::check(self.runtime, one, is_first));
@@ -65,7 +68,7 @@ impl RollingRestart<'_> {
             let members = members.map(|one| Subject::of(one.workload, one.member));
             all.action = Action::RollBackAll(self.component.to_string(), members.collect());
             all.lines.extend(next.lines);
-            all.allowing(next.deadline.as_secs())
+            all.with_extra_time(next.deadline.as_secs())
         });
         Stage {
             undo: Vec::from_iter(undo),
@@ -77,20 +80,20 @@ impl RollingRestart<'_> {
         RestartSteps {
             runtime: self.runtime,
             leaders: self.leaders,
-            may_fail_switchover: self.waivers.cover(Risk::FailedSwitchover),
+            may_fail_switchover: self.waivers.covers(Risk::FailedSwitchover),
         }
     }
 
-    fn batch(&self, units: &[Unit<'_>]) -> Stage {
+    fn batch(&self, units: &[RestartUnit<'_>]) -> Stage {
         let (target, plan) = (self.runtime.target(), self.runtime.plan());
         let all = || units.iter().flatten();
         let has_leader = all().any(|one| self.backend().is_leader(one));
-        let watch = Watch::of(target, plan, self.component, has_leader);
+        let watch = LeaderWatch::of(target, plan, self.component, has_leader);
         let switches = all().any(|one| one.is_serving() && one.workload.switchover.is_some());
-        let waiver = failed_switchover(self.waivers, self.component).filter(|_| switches);
+        let waiver = failed_switchover_note(self.waivers, self.component).filter(|_| switches);
         Stage {
             notes: Vec::from_iter(waiver),
-            watch: watch.filter(|_| all().any(Restart::is_serving)),
+            leader_watch: watch.filter(|_| all().any(Restart::is_serving)),
             restarts: all().map(|one| one.member.name.clone()).collect(),
             ..self.backend().stage(units)
         }
@@ -104,7 +107,7 @@ impl RollingRestart<'_> {
     ) -> (bool, Option<Readiness>, bool, Option<&Name>, usize) {
         let plan = self.runtime.plan();
         // Checks run in the first member, and its old container may have no client certificate for the new ones.
-        let store = plan.encrypted.get(self.component);
+        let store = plan.encryption_states.get(self.component);
         let checker = self.groups().find_map(|group| group.members.first());
         let checker = checker.filter(|_| store.is_some_and(|store| store.authenticates_clients));
         let is_checker = checker.is_some_and(|checker| checker.host == unit[0].member.host);
@@ -123,13 +126,16 @@ impl RollingRestart<'_> {
     }
 
     /// How many hosts may be without the component at the same time: one if members have data, else as many as it can spare.
-    fn at_once(&self) -> usize {
+    fn max_unavailable(&self) -> usize {
         if self.groups().any(|group| !group.volumes.is_empty()) {
             return 1;
         }
-        let declared = &self.runtime.plan().declared;
+        let declared = &self.runtime.plan().declared_groups;
         let spare = self.groups().filter_map(|group| declared.get(&group.name));
-        let spare = spare.map(|declared| declared.spare).max().unwrap_or(1);
+        let spare = spare
+            .map(|declared| declared.tolerated_failures)
+            .max()
+            .unwrap_or(1);
         // The others have to carry the load.
         let members = self.groups().map(|group| group.members.len()).max();
         spare.min(members.unwrap_or(1).div_ceil(4)).max(1)
@@ -142,31 +148,33 @@ impl RollingRestart<'_> {
 }
 
 /// The note of a plan that goes on after a failed switchover.
-pub(crate) fn failed_switchover(waivers: Waivers, component: &Name) -> Option<String> {
+pub(crate) fn failed_switchover_note(waivers: Waivers, component: &Name) -> Option<String> {
     let fact = format!("the primary of {component} stops even if no other member takes over");
-    waivers.note(Risk::FailedSwitchover, &fact)
+    waivers.waiver_note(Risk::FailedSwitchover, &fact)
 }
 
 /// Sorts members into the units that only start, and the others, each with its number on its host. No unit has two running members of one
 /// group.
-fn units<'p>(members: &[Restart<'p>]) -> (Vec<Unit<'p>>, Vec<(usize, Unit<'p>)>) {
-    let mut hosts: Vec<Vec<Unit<'p>>> = Vec::new();
-    let mut places: BTreeMap<&str, usize> = BTreeMap::new();
+fn split_into_units<'p>(
+    members: &[Restart<'p>],
+) -> (Vec<RestartUnit<'p>>, Vec<(usize, RestartUnit<'p>)>) {
+    let mut hosts: Vec<Vec<RestartUnit<'p>>> = Vec::new();
+    let mut positions: BTreeMap<&str, usize> = BTreeMap::new();
     for one in members {
-        let place = *places.entry(one.host()).or_insert(hosts.len());
-        if place == hosts.len() {
+        let position = *positions.entry(one.host()).or_insert(hosts.len());
+        if position == hosts.len() {
             hosts.push(Vec::new());
         }
         let is_rival = |other: &Restart<'_>| {
             one.is_running && other.is_running && other.workload.name == one.workload.name
         };
-        let units = &mut hosts[place];
+        let units = &mut hosts[position];
         match units.iter_mut().find(|unit| !unit.iter().any(is_rival)) {
             Some(unit) => unit.push(*one),
             None => units.push(vec![*one]),
         }
     }
-    let is_down = |units: &Vec<Unit<'_>>| units.iter().flatten().all(|one| !one.is_running);
+    let is_down = |units: &Vec<RestartUnit<'_>>| units.iter().flatten().all(|one| !one.is_running);
     let (down, running): (Vec<_>, Vec<_>) = hosts.into_iter().partition(is_down);
     let running = running.into_iter();
     let mut running = Vec::from_iter(running.flat_map(|units| units.into_iter().enumerate()));

@@ -41,16 +41,16 @@ pub(crate) type FactsByHost<'t> = BTreeMap<&'t str, &'t HostFacts>;
 
 /// How much is rolled out. The restore of a site has its own steps between two parts.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Extent {
+pub(crate) enum RolloutExtent {
     Full,
     /// Systems, files and images, but no member.
     SetUp,
     Rest,
 }
 
-impl Extent {
+impl RolloutExtent {
     /// Drops the stages that lie beyond it.
-    pub(crate) fn limit(self, stages: &mut Vec<Stage>) {
+    pub(crate) fn limit_stages(self, stages: &mut Vec<Stage>) {
         if self == Self::SetUp {
             let starts = |stage: &Stage| {
                 let mut steps = stage.steps.iter();
@@ -77,9 +77,9 @@ pub(crate) struct Planner<'a> {
     /// Images that hosts get from files.
     pub(crate) images: &'a SavedImages,
     /// The hosts that are left out because they are down.
-    pub(crate) without: &'a [String],
+    pub(crate) down_hosts: &'a [String],
     /// How many seconds an instance may take to pass its readiness check.
-    pub(crate) timeout: Option<u64>,
+    pub(crate) readiness_timeout: Option<u64>,
     pub(crate) skips_migrations: bool,
     pub(crate) pass: &'a Pass,
     pub(crate) secrets: &'a LocalSecrets,
@@ -87,8 +87,8 @@ pub(crate) struct Planner<'a> {
     /// Whether a store that has lost all its copies may start.
     pub(crate) starts_empty: bool,
     /// Whether only the encryption changes, whose manual steps the pass does itself.
-    pub(crate) needs_no_person: bool,
-    pub(crate) extent: Extent,
+    pub(crate) automates_manual_steps: bool,
+    pub(crate) extent: RolloutExtent,
 }
 
 impl Planner<'_> {
@@ -99,18 +99,21 @@ impl Planner<'_> {
         differences: &Differences,
     ) -> Result<CheckedPlan, Failure> {
         // No group lacks the members of a former host.
-        let (in_use, mut without) = (former_hosts::in_use(self.plan), self.without.to_vec());
+        let (in_use, mut without) = (
+            former_hosts::hosts_in_use(self.plan),
+            self.down_hosts.to_vec(),
+        );
         without.retain(|host| in_use.contains(host.as_str()));
         let planner = Planner {
-            without: &without,
+            down_hosts: &without,
             ..*self
         };
         let change = planner.change(observed, differences)?;
         let roles = planner.roles(observed, &change)?;
-        planner.checked(observed, change, &roles)
+        planner.check_stages(observed, change, &roles)
     }
 
-    fn checked<'p>(
+    fn check_stages<'p>(
         &'p self,
         observed: &Observed,
         change: Change<'p>,
@@ -120,22 +123,23 @@ impl Planner<'_> {
         let mut stages = self.stages(observed, change, roles);
         let awaits = awaits_restore(&stages);
         // A restore makes its own backups, once the data is back.
-        if self.extent == Extent::Full && self.without.is_empty() && !awaits {
-            first_runs::add(self.plan, observed, &mut stages);
+        if self.extent == RolloutExtent::Full && self.down_hosts.is_empty() && !awaits {
+            first_runs::add_first_runs(self.plan, observed, &mut stages);
         }
-        self.extent.limit(&mut stages);
-        let waivers = self.waivers.and(awaits.then_some(Exception::EmptyStart));
+        self.extent.limit_stages(&mut stages);
+        let waivers = self
+            .waivers
+            .with_exception(awaits.then_some(Exception::EmptyStart));
         check(self.plan, On::Hosts, state, stages, waivers)
     }
 
     fn state(&self, observed: &Observed, change: &Change<'_>, roles: &Roles) -> State {
         let mut state = State::before_rollout(self.plan, observed, &roles.leaders);
-        (state.skipped_hosts, state.alerts) = (self.without.to_vec(), roles.alerts.clone());
-        let forming =
-            self.plan.workloads.iter().filter(|group| {
-                membership::becomes_a_cluster(group, change.before.members_of(group))
-            });
-        state.forming = forming.map(|group| group.component.to_string()).collect();
+        (state.skipped_hosts, state.alerts) = (self.down_hosts.to_vec(), roles.alerts.clone());
+        let forming = self.plan.workloads.iter().filter(|group| {
+            membership::becomes_a_cluster(group, change.deployed_record.member_count(group))
+        });
+        state.forming_components = forming.map(|group| group.component.to_string()).collect();
         state
     }
 }

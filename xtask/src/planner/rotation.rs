@@ -22,8 +22,8 @@ use crate::backend::drain;
 use crate::backend::runtime::{self, HostsRuntime, Runtime};
 use crate::observe::skipped_hosts;
 use crate::safety::rotation::Situation;
-use crate::safety::{CheckedPlan, Exception, State, Waivers, check, healthy};
-use crate::step::{Action, Reason, Restart, Stage};
+use crate::safety::{CheckedPlan, Exception, State, Waivers, check, health_gate};
+use crate::step::{Action, Restart, RestartReason, Stage};
 use crate::system::outcome::Failure;
 use crate::system::remote::Root;
 use crate::system::target::On;
@@ -54,7 +54,7 @@ impl<'p> Planner<'p> {
     ) -> Self {
         let mut state = State::new(plan, &observed.states, &observed.unready, &observed.leaders);
         (state.holds, state.alerts) = (observed.holds.clone(), observed.alerts.clone());
-        (state.skipped_hosts, state.leaves_settings) = (observed.down_hosts.clone(), true);
+        (state.skipped_hosts, state.skips_settings) = (observed.down_hosts.clone(), true);
         let mut exception = Exception::Rotation;
         if is_resumed {
             let components = plan
@@ -69,16 +69,16 @@ impl<'p> Planner<'p> {
             state,
             observed,
             is_resumed,
-            waivers: waivers.and(exception),
+            waivers: waivers.with_exception(exception),
             restarted: BTreeSet::new(),
             warnings: Vec::new(),
         }
     }
 
     /// The planner for the run itself, which must not be refused half-way. The runner asks about an outage that was not shown.
-    pub(crate) fn confirmed(&self) -> Self {
+    pub(crate) fn for_confirmed_run(&self) -> Self {
         Self {
-            waivers: self.waivers.and(Exception::BegunRotation),
+            waivers: self.waivers.with_exception(Exception::BegunRotation),
             ..self.clone()
         }
     }
@@ -87,7 +87,7 @@ impl<'p> Planner<'p> {
         stages.retain(|stage| !stage.is_empty());
         let state = std::mem::take(&mut self.state);
         let checked = check(self.plan, self.on, state, stages, self.waivers)?;
-        self.state = checked.after();
+        self.state = checked.state_after();
         Ok(checked)
     }
 
@@ -105,7 +105,7 @@ impl<'p> Planner<'p> {
         ));
         let (mut hosts, mut routed) = (BTreeSet::new(), Vec::new());
         for (group, member) in plan.members() {
-            if self.observed.takes_part(member) {
+            if self.observed.is_participating(member) {
                 hosts.insert(member.host.as_str());
             } else if group.kind == Kind::Service {
                 routed.extend(drain::is_routed(plan, group).then_some(member));
@@ -131,7 +131,7 @@ impl<'p> Planner<'p> {
     fn restart(
         &mut self,
         members: &[(&Workload, &Member)],
-        reason: Reason,
+        reason: RestartReason,
         login: Option<String>,
     ) -> Vec<Stage> {
         let Some(&(group, _)) = members.first() else {
@@ -162,9 +162,9 @@ impl<'p> Planner<'p> {
     }
 
     /// The line that runs a command in a member.
-    fn inside(&self, member: &Member, command: &[String]) -> Result<String, Failure> {
-        let act = MemberAction::Run(command.to_vec());
-        let line = self.on.target().command(self.plan, member, &act);
+    fn exec_command(&self, member: &Member, command: &[String]) -> Result<String, Failure> {
+        let action = MemberAction::Run(command.to_vec());
+        let line = self.on.target().command(self.plan, member, &action);
         line.ok_or_else(|| {
             Failure::Machine(format!("{}: no command can be run in it", member.name))
         })
@@ -172,27 +172,31 @@ impl<'p> Planner<'p> {
 }
 
 /// The stage in which these components pass their checks.
-fn all_pass<'n>(components: impl Iterator<Item = &'n Name>) -> Stage {
-    Stage::of(components.flat_map(|name| healthy(name).steps).collect())
+fn health_check_stage<'n>(components: impl Iterator<Item = &'n Name>) -> Stage {
+    Stage::of(
+        components
+            .flat_map(|name| health_gate(name).steps)
+            .collect(),
+    )
 }
 
 fn runtime_of<'p>(
     plan: &'p Plan,
     on: On,
-    seen: &Situation,
+    situation: &Situation,
     login: Option<String>,
 ) -> Box<dyn Runtime + 'p> {
     if on != On::Hosts {
-        return runtime::of(on, plan);
+        return runtime::for_target(on, plan);
     }
-    let mut runtime = HostsRuntime::new(plan, None).without(&seen.down_hosts);
-    runtime.unready.clone_from(&seen.unready);
+    let mut runtime = HostsRuntime::new(plan, None).without_hosts(&situation.down_hosts);
+    runtime.unready.clone_from(&situation.unready);
     runtime.temporary_login = login;
     Box::new(runtime)
 }
 
 /// The command that rotates these secrets, or resumes an interrupted rotation. A flag may stand in place of names.
-pub(crate) fn command(cluster: &str, names: &[&str], target: &str) -> String {
+pub(crate) fn rotate_command(cluster: &str, names: &[&str], target: &str) -> String {
     let names = String::from_iter(names.iter().map(|name| format!(" {name}")));
     format!("cargo xtask secrets rotate {cluster}{names} --on {target}")
 }

@@ -29,5 +29,5 @@ pub(crate) fn run(commands: Command, arguments: &Arguments) -> Result<Verdict, F
     let mut script = Vec::new();
     clap_complete::generate(arguments.shell, &mut commands, PROGRAM, &mut script);
     print(&String::from_utf8(script)?)?;
-    Ok(Verdict::Fine)
+    Ok(Verdict::Success)
 }

@@ -9,7 +9,11 @@ use lurus_spec::component::Cluster;
 use crate::system::target::On;
 
 /// The error with the line to type, if it is about such a guess. clap would suggest by spelling: `explain` for `plan`.
-pub(crate) fn corrected(error: Error, words: &[OsString], clusters: fn() -> Vec<Cluster>) -> Error {
+pub(crate) fn suggest_correction(
+    error: Error,
+    words: &[OsString],
+    clusters: fn() -> Vec<Cluster>,
+) -> Error {
     let context = if error.kind() == ErrorKind::InvalidSubcommand {
         ContextKind::InvalidSubcommand
     } else if error.kind() == ErrorKind::UnknownArgument {

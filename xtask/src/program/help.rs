@@ -4,7 +4,7 @@ use clap::Command;
 
 /// What the commands of a group are for, and their names.
 #[rustfmt::skip]
-const GROUPS: [(&str, &[&str]); 7] = [
+const COMMAND_GROUPS: [(&str, &[&str]); 7] = [
     ("compile and review", &["gen", "diff", "check", "verify"]),
     ("look something up", &["explain", "options", "graph", "pins", "completions"]),
     ("try a cluster on this machine", &["up", "down", "e2e"]),
@@ -15,14 +15,14 @@ const GROUPS: [(&str, &[&str]); 7] = [
 ];
 
 /// Replaces the list of commands in the help with one list for each group.
-pub(crate) fn grouped(command: Command) -> Command {
+pub(crate) fn with_grouped_commands(command: Command) -> Command {
     let styles = command.get_styles();
     let (header, literal) = (*styles.get_header(), *styles.get_literal());
     let lengths = command.get_subcommands().map(|one| one.get_name().len());
     let width = lengths.max().unwrap_or_default();
 
     let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
-    for (purpose, names) in GROUPS {
+    for (purpose, names) in COMMAND_GROUPS {
         template += &format!("\n{header}Commands to {purpose}:{header:#}\n");
         for name in names {
             let about = command.find_subcommand(name).and_then(Command::get_about);
@@ -46,7 +46,7 @@ mod tests {
     fn every_command_is_in_one_group() {
         let command = crate::CommandLine::command();
         let mut all: Vec<&str> = command.get_subcommands().map(Command::get_name).collect();
-        let mut listed = GROUPS.map(|(_, names)| names).concat();
+        let mut listed = COMMAND_GROUPS.map(|(_, names)| names).concat();
         all.sort_unstable();
         listed.sort_unstable();
         assert_eq!(listed, all, "put each command into one of `GROUPS`");

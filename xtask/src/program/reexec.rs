@@ -9,7 +9,7 @@ use std::time::SystemTime;
 use fs_err::File;
 
 use crate::Spec;
-use crate::repo::cargo::{Metadata, no_cargo, stem};
+use crate::repo::cargo::{Metadata, cargo_missing_error, stem};
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
 use crate::system::terminal::eprint;
@@ -20,22 +20,22 @@ const REEXEC_VARIABLE: &str = "LURUS_COMPILED_AGAIN";
 /// Gives the sources of the description the current time, so that cargo compiles them, and replaces this process with the new program.
 /// `word` is the command of cargo that started it, `run` or `test`; `from` is the checkout whose files it was compiled from, if it
 /// was another one. Returns only if this fails, with the reason.
-pub fn start_over(word: &str, from: Option<&str>) -> String {
-    match try_to(word, from) {
+pub fn rebuild_and_reexec(word: &str, from: Option<&str>) -> String {
+    match try_reexec(word, from) {
         Err(Failure::Machine(why) | Failure::Usage(why)) => why,
         Err(Failure::Refused) | Ok(()) => String::new(),
     }
 }
 
 /// Tests notice it at the same time, and only one of them starts over.
-static FIRST: Mutex<()> = Mutex::new(());
+static REEXEC_LOCK: Mutex<()> = Mutex::new(());
 
-fn try_to(word: &str, from: Option<&str>) -> Result<(), Failure> {
+fn try_reexec(word: &str, from: Option<&str>) -> Result<(), Failure> {
     let was = match from {
         Some(folder) => format!("compiled from {folder}, which shares its target folder"),
         None => "compiled before spec/ changed, although its files are older".to_owned(),
     };
-    let _first = FIRST.lock();
+    let _first = REEXEC_LOCK.lock();
     if env::var_os(REEXEC_VARIABLE).is_some() {
         return Err(Failure::Machine(format!(
             "this program was {was}: run `cargo clean --workspace`, and try again"
@@ -68,5 +68,7 @@ fn try_to(word: &str, from: Option<&str>) -> Result<(), Failure> {
         cargo.args(["--quiet", "--bin", &stem(Path::new(&program))]);
     }
     cargo.arg("--").args(arguments).env(REEXEC_VARIABLE, "1");
-    Err(no_cargo(cargo.current_dir(env::current_dir()?).exec()))
+    Err(cargo_missing_error(
+        cargo.current_dir(env::current_dir()?).exec(),
+    ))
 }

@@ -7,14 +7,14 @@ use camino::Utf8Path;
 use fs_err as fs;
 
 /// The file with the alias, from the root of the repository.
-const ALIAS: &str = ".cargo/xtask.toml";
+const ALIAS_FILE: &str = ".cargo/xtask.toml";
 /// The file with the quiet one.
-const QUIET: &str = "target/quiet.toml";
+const QUIET_ALIAS_FILE: &str = "target/quiet.toml";
 
 /// Writes the second file. A repository without the first one has another alias, and a failure only means that cargo goes on saying
 /// what it does.
-pub(crate) fn make_quiet(root: &Utf8Path) {
-    let (alias, quiet) = (root.join(ALIAS), root.join(QUIET));
+pub(crate) fn write_quiet_alias(root: &Utf8Path) {
+    let (alias, quiet) = (root.join(ALIAS_FILE), root.join(QUIET_ALIAS_FILE));
     if !quiet.exists()
         && let Ok(text) = fs::read_to_string(alias)
     {

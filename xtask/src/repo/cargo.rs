@@ -16,20 +16,20 @@ const FEATURE: &str = "e2e";
 
 /// Replaces this process with the same program, started with the same arguments, that includes the test. Returns only if this fails,
 /// with the reason.
-pub(crate) fn include(workspace: &Workspace) -> Failure {
-    match included(workspace) {
-        Ok(mut cargo) => no_cargo(cargo.exec()),
+pub(crate) fn reexec_with_feature(workspace: &Workspace) -> Failure {
+    match feature_run_command(workspace) {
+        Ok(mut cargo) => cargo_missing_error(cargo.exec()),
         Err(why) => why,
     }
 }
 
 /// The command with which cargo builds this program with the test, and runs it.
-fn included(workspace: &Workspace) -> Result<Command, Failure> {
+fn feature_run_command(workspace: &Workspace) -> Result<Command, Failure> {
     let metadata = Metadata::of(workspace)?;
     // The name that the program was started with, because its file may have been rebuilt with the test since then.
     let mut arguments = env::args_os();
     let program = PathBuf::from(arguments.next().unwrap_or_default());
-    let (package, dependency) = metadata.carrier(&program).ok_or_else(|| {
+    let (package, dependency) = metadata.program_package(&program).ok_or_else(|| {
         Failure::Machine(format!(
             "no package of {} both builds this program and depends on `lurus`: run it with `cargo xtask`",
             workspace.root
@@ -80,7 +80,7 @@ impl Metadata {
     pub(crate) fn of(workspace: &Workspace) -> Result<Metadata, Failure> {
         let mut cargo = workspace.cargo();
         cargo.args(["metadata", "--no-deps", "--format-version=1"]);
-        let output = cargo.output().map_err(no_cargo)?;
+        let output = cargo.output().map_err(cargo_missing_error)?;
         if !output.status.success() {
             let stderr = String::from_utf8_lossy(&output.stderr);
             return Err(Failure::Machine(format!(
@@ -109,15 +109,18 @@ impl Metadata {
         let manifest = folder.join("Cargo.toml");
         let mut packages = self.packages.iter();
         let package = packages.find(|package| package.manifest_path == manifest.as_str())?;
-        let library = package.targets.iter().find(|target| target.is("lib"))?;
+        let library = package
+            .targets
+            .iter()
+            .find(|target| target.has_kind("lib"))?;
         Some((package, library))
     }
 
     /// The package that builds a program, and the name of its dependency on Lurus.
-    fn carrier(&self, program: &Path) -> Option<(&Package, &str)> {
+    fn program_package(&self, program: &Path) -> Option<(&Package, &str)> {
         let bin = stem(program);
         self.packages.iter().find_map(|package| {
-            let builds = |target: &Target| target.name == bin && target.is("bin");
+            let builds = |target: &Target| target.name == bin && target.has_kind("bin");
             if !package.targets.iter().any(builds) {
                 return None;
             }
@@ -131,12 +134,12 @@ impl Metadata {
 
 impl Target {
     /// Whether it is of this kind, such as `bin` or `lib`.
-    fn is(&self, kind: &str) -> bool {
+    fn has_kind(&self, kind: &str) -> bool {
         self.kind.iter().any(|own| own == kind)
     }
 }
 
-pub(crate) fn no_cargo(error: io::Error) -> Failure {
+pub(crate) fn cargo_missing_error(error: io::Error) -> Failure {
     Failure::Machine(format!("cannot run cargo: {error}"))
 }
 

@@ -16,20 +16,20 @@ pub struct Change {
     /// The component whose members are checked.
     pub component: &'static str,
     /// Applies the change to a description.
-    pub make: fn(&mut Cluster),
+    pub apply: fn(&mut Cluster),
     /// The command that shows the value inside a member; `None` for a member that does not have it.
     pub query_command: fn(&Member) -> Option<Vec<String>>,
     /// The output that is expected after the change, and not before it.
-    pub answer: &'static str,
+    pub expected_output: &'static str,
 }
 
 /// Gives Redis more memory for its data. This recreates every member of a quorum, masters included.
 pub const MORE_MEMORY: Change = Change {
     description: "redis max_memory becomes 1GiB",
     component: "redis",
-    make: more_memory,
+    apply: more_memory,
     query_command: memory,
-    answer: "maxmemory\n1073741824",
+    expected_output: "maxmemory\n1073741824",
 };
 
 fn more_memory(cluster: &mut Cluster) {

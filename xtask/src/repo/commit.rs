@@ -17,7 +17,7 @@ pub(crate) use self::checkout::{Ancestry, Checkout, Revision};
 use crate::system::environment;
 use crate::system::outcome::Failure;
 use crate::system::stray_files::is_stray;
-use crate::system::terminal::count;
+use crate::system::terminal::pluralize;
 
 /// A commit of the repository that contains a directory.
 pub(crate) struct Commit {
@@ -25,60 +25,60 @@ pub(crate) struct Commit {
     pub(crate) revision: String,
     hash: String,
     /// Where git runs: the folder above the directory.
-    above: Utf8PathBuf,
+    parent_dir: Utf8PathBuf,
     /// The path of the directory from the root of the repository.
     dir: String,
 }
 
 /// A file of a commit: its path in the directory, its content, and whether it is executable.
-pub(crate) type Committed = (TreePath, Vec<u8>, bool);
+pub(crate) type CommittedFile = (TreePath, Vec<u8>, bool);
 
 impl Commit {
     /// Finds a commit by any name that git accepts: a branch, a tag, a hash, `HEAD~1`.
     pub(crate) fn find(dir: &Utf8Path, revision: &str) -> Result<Commit, Failure> {
-        let above = dir.ancestors().skip(1).find(|folder| folder.is_dir());
-        let above = above.unwrap_or(Utf8Path::new("."));
-        let git = Git(above);
-        let root = git.ask(&["rev-parse", "--show-toplevel"])?.map_err(|said| {
-            match said.contains("not a git repository") {
+        let parent_dir = dir.ancestors().skip(1).find(|folder| folder.is_dir());
+        let parent_dir = parent_dir.unwrap_or(Utf8Path::new("."));
+        let git = Git(parent_dir);
+        let root = git.try_run(&["rev-parse", "--show-toplevel"])?.map_err(|message| {
+            match message.contains("not a git repository") {
                 true => Failure::Machine(format!(
-                    "{above} is not in a git repository, so there is no commit to compare with; without --base, `cargo xtask diff` compares with the files on disk"
+                    "{parent_dir} is not in a git repository, so there is no commit to compare with; without --base, `cargo xtask diff` compares with the files on disk"
                 )),
                 // For example, the repository belongs to another user. Git's own message then says what to type.
-                false => Failure::Machine(format!("git cannot read the repository of {above}: {said}")),
+                false => Failure::Machine(format!("git cannot read the repository of {parent_dir}: {message}")),
             }
         })?;
         // Git reads a name that begins with a hyphen as an option; no commit has such a name.
         let wanted = format!("{revision}^{{commit}}");
         let found = match revision.starts_with('-') {
             true => Err(String::new()),
-            false => git.ask(&["rev-parse", "--verify", "--quiet", &wanted])?,
+            false => git.try_run(&["rev-parse", "--verify", "--quiet", &wanted])?,
         };
         let hash = match found {
             Ok(hash) => hash,
-            Err(_) => return Err(git.unknown(revision)?),
+            Err(_) => return Err(git.unknown_commit_error(revision)?),
         };
         // The repository may be reached through a link.
         let real = |path: &Utf8Path| {
             let real = path.canonicalize_utf8();
             real.unwrap_or_else(|_| path.to_owned())
         };
-        let inside = real(above);
-        let inside = inside
+        let relative_path = real(parent_dir);
+        let relative_path = relative_path
             .strip_prefix(real(Utf8Path::new(&root)))
-            .unwrap_or(&inside);
-        let rest = dir.strip_prefix(above).unwrap_or(dir);
+            .unwrap_or(&relative_path);
+        let rest = dir.strip_prefix(parent_dir).unwrap_or(dir);
         Ok(Commit {
             revision: revision.to_owned(),
             hash,
-            above: above.to_owned(),
-            dir: inside.join(rest).into_string(),
+            parent_dir: parent_dir.to_owned(),
+            dir: relative_path.join(rest).into_string(),
         })
     }
 
     /// The files of the directory; empty if the commit does not have it.
-    pub(crate) fn files(&self) -> Result<Vec<Committed>, Failure> {
-        let git = Git(&self.above);
+    pub(crate) fn files(&self) -> Result<Vec<CommittedFile>, Failure> {
+        let git = Git(&self.parent_dir);
         let folder = format!("{}/", self.dir);
         let list = ["ls-tree", "-r", "-z", "--full-tree", &self.hash, &folder];
         let list = git.run(&list, "")?;
@@ -96,7 +96,7 @@ impl Commit {
         let contents = git.run(&["cat-file", "--batch"], &wanted)?;
         let mut rest = contents.as_slice();
         let files = files.into_iter().map(|(path, executable, hash)| {
-            let content = next(&mut rest).ok_or_else(|| {
+            let content = next_batch_object(&mut rest).ok_or_else(|| {
                 Failure::Machine(format!(
                     "git has no content for {path} of {self} ({hash}): run `git fsck` for details"
                 ))
@@ -107,15 +107,16 @@ impl Commit {
     }
 
     /// A warning to print before anything is compared with these files; `None` if there is nothing to warn about.
-    pub(crate) fn caution(&self, files: &[Committed]) -> Result<Option<String>, Failure> {
+    pub(crate) fn warning(&self, files: &[CommittedFile]) -> Result<Option<String>, Failure> {
         let dir = &self.dir;
         if files.is_empty() {
             return Ok(Some(format!(
                 "{self} has no {dir}/, so everything is new; `git log --oneline -- {dir}` lists the commits that have it"
             )));
         }
-        let git = Git(&self.above);
-        let ask = |arguments: &[&str]| Ok::<_, Failure>(git.ask(arguments)?.unwrap_or_default());
+        let git = Git(&self.parent_dir);
+        let ask =
+            |arguments: &[&str]| Ok::<_, Failure>(git.try_run(arguments)?.unwrap_or_default());
         // Git does not know the history of a shallow clone.
         if ask(&["rev-parse", "--is-shallow-repository"])? == "true" {
             return Ok(None);
@@ -127,7 +128,7 @@ impl Commit {
         Ok((lacks > 0).then(|| {
             format!(
                 "{self} has {} to {dir}/ that HEAD lacks, and their changes are shown as reverted; to leave them out: --base \"$(git merge-base {} HEAD)\"",
-                count(lacks, "commit"),
+                pluralize(lacks, "commit"),
                 self.revision
             )
         }))
@@ -136,7 +137,7 @@ impl Commit {
 
 /// The versions of these files of a directory in `HEAD`, and in a commit that is being merged, picked or reverted. There are none
 /// without git or outside of a repository.
-pub(crate) fn checked_out<'p>(
+pub(crate) fn committed_versions<'p>(
     dir: &Utf8Path,
     paths: &[&'p TreePath],
 ) -> Vec<(&'p TreePath, Vec<u8>)> {
@@ -159,14 +160,14 @@ pub(crate) fn checked_out<'p>(
     let contents = Git(dir).run(&["cat-file", "--batch"], &names.collect::<String>());
     let mut rest = contents.as_deref().unwrap_or_default();
     wanted
-        .filter_map(|(_, path)| Some((path, next(&mut rest)?)))
+        .filter_map(|(_, path)| Some((path, next_batch_object(&mut rest)?)))
         .collect()
 }
 
 /// The files below a folder that git would commit and has not; none outside of a repository.
-pub(crate) fn uncommitted(folder: &Utf8Path) -> Result<Vec<String>, Failure> {
+pub(crate) fn list_uncommitted(folder: &Utf8Path) -> Result<Vec<String>, Failure> {
     let status = ["status", "--porcelain", "--untracked-files=all", "--", "."];
-    let output = Git(folder).ask(&status)?.unwrap_or_default();
+    let output = Git(folder).try_run(&status)?.unwrap_or_default();
     let files = output
         .lines()
         .filter_map(|line| line.trim().split_once(' '));
@@ -179,7 +180,8 @@ pub(crate) fn uncommitted(folder: &Utf8Path) -> Result<Vec<String>, Failure> {
 /// Whether other clones may have a folder: some commit here has it, and the repository knows another one; or git cannot tell.
 pub(crate) fn may_be_shared(folder: &Utf8Path) -> bool {
     let commits = ["rev-list", "--all", "--max-count=1", "--", folder.as_str()];
-    let has = |what: &[&str]| !matches!(Git(folder).ask(what), Ok(Ok(said)) if said.is_empty());
+    let has =
+        |what: &[&str]| !matches!(Git(folder).try_run(what), Ok(Ok(message)) if message.is_empty());
     has(&commits) && has(&["remote"])
 }
 
@@ -196,7 +198,7 @@ impl fmt::Display for Commit {
 
 /// Cuts the next content from the output of `git cat-file --batch`: `<hash> blob <size>`, and that many bytes between line
 /// breaks. `None` for a missing object.
-pub(crate) fn next(rest: &mut &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn next_batch_object(rest: &mut &[u8]) -> Option<Vec<u8>> {
     let end = rest.iter().position(|byte| *byte == b'\n')?;
     let head = str::from_utf8(&rest[..end]).ok()?;
     *rest = &rest[end + 1..];
@@ -210,7 +212,7 @@ pub(crate) struct Git<'a>(pub(crate) &'a Utf8Path);
 
 impl Git<'_> {
     /// The output of a command, or the reason why git refuses it.
-    pub(crate) fn ask(&self, arguments: &[&str]) -> Result<Result<String, String>, Failure> {
+    pub(crate) fn try_run(&self, arguments: &[&str]) -> Result<Result<String, String>, Failure> {
         let output = self.output(arguments, "")?;
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
         Ok(match output.status.success() {
@@ -257,14 +259,14 @@ impl Git<'_> {
     }
 
     /// The error for a commit that does not exist, with what to type.
-    fn unknown(&self, revision: &str) -> Result<Failure, Failure> {
+    fn unknown_commit_error(&self, revision: &str) -> Result<Failure, Failure> {
         if let Some((from, _)) = revision.split_once("..") {
             return Ok(Failure::Usage(format!(
                 "--base takes one commit, but `{revision}` is a range; to compare with the commit where your branch left {from}: `--base \"$(git merge-base {from} HEAD)\"`"
             )));
         }
         let list = |arguments: &[&str]| -> Result<Vec<String>, Failure> {
-            let lines = self.ask(arguments)?.unwrap_or_default();
+            let lines = self.try_run(arguments)?.unwrap_or_default();
             Ok(lines.lines().map(str::to_owned).collect())
         };
         let remotes = list(&["remote"])?;
@@ -288,10 +290,10 @@ impl Git<'_> {
         let names = list(&["for-each-ref", "--format=%(refname:short)"])?;
         let mut all = names.iter().map(String::as_str);
         let ends = all.find(|name| name.ends_with(&format!("/{revision}")));
-        let near = ends.or_else(|| nearest(revision, names.iter().map(String::as_str)));
-        Ok(match (fetch, near) {
-            (_, Some(near)) if ends.is_some() || !is_shallow => Failure::Usage(format!(
-                "there is no commit `{revision}` here; did you mean `{near}`?"
+        let similar = ends.or_else(|| nearest(revision, names.iter().map(String::as_str)));
+        Ok(match (fetch, similar) {
+            (_, Some(similar)) if ends.is_some() || !is_shallow => Failure::Usage(format!(
+                "there is no commit `{revision}` here; did you mean `{similar}`?"
             )),
             (Some(fetch), _) => {
                 // A full clone stays full.
@@ -315,8 +317,8 @@ mod tests {
     #[test]
     fn contents_are_cut_by_their_size() {
         let mut rest = &b"aa blob 3\nx\ny\nbb blob 0\n\ncc missing\n"[..];
-        assert_eq!(next(&mut rest).as_deref(), Some(&b"x\ny"[..]));
-        assert_eq!(next(&mut rest).as_deref(), Some(&b""[..]));
-        assert_eq!(next(&mut rest), None);
+        assert_eq!(next_batch_object(&mut rest).as_deref(), Some(&b"x\ny"[..]));
+        assert_eq!(next_batch_object(&mut rest).as_deref(), Some(&b""[..]));
+        assert_eq!(next_batch_object(&mut rest), None);
     }
 }

@@ -10,11 +10,11 @@ use lurus_spec::model::Setting;
 use lurus_spec::report::{Diagnostic, Origin, Report, nearest};
 use lurus_spec::{Compiled, compile};
 
-use crate::repo::edits::point_at_edits;
+use crate::repo::edits::annotate_with_edits;
 use crate::repo::sync::{Mode, Outcome, Scope, make_mounts_readable, sync};
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
-use crate::system::terminal::{ERROR, WARNING, count, eprint};
+use crate::system::terminal::{ERROR, WARNING, eprint, pluralize};
 use crate::system::threads;
 
 /// Clusters that passed every check.
@@ -23,7 +23,7 @@ pub(crate) struct Description {
     /// The clusters, in the order of `spec/lib.rs`.
     pub(crate) compiled: Vec<Compiled>,
     /// Every cluster of `spec/`, including those that were not asked for, with the line that names it.
-    pub(crate) named: BTreeMap<String, Origin>,
+    pub(crate) all_clusters: BTreeMap<String, Origin>,
     /// The part of the generated files that belongs to the compiled clusters.
     pub(crate) scope: Scope,
 }
@@ -47,8 +47,8 @@ pub(crate) fn clusters(workspace: &Workspace, name: Option<&str>) -> Result<Vec<
         .collect();
     clusters.retain(|cluster| cluster.name.value.as_str() == name);
     if clusters.is_empty() {
-        let near = nearest(name, names.iter().map(String::as_str));
-        let hint = near.map_or_default(|near| format!("did you mean `{near}`? "));
+        let similar = nearest(name, names.iter().map(String::as_str));
+        let hint = similar.map_or_default(|similar| format!("did you mean `{similar}`? "));
         return Err(Failure::Usage(format!(
             "there is no cluster `{name}`; {hint}spec/lib.rs has: {}",
             names.join(", ")
@@ -59,13 +59,13 @@ pub(crate) fn clusters(workspace: &Workspace, name: Option<&str>) -> Result<Vec<
 
 /// The findings of each cluster, and the compiled cluster if it has no errors.
 pub(crate) fn check_and_compile(clusters: &[Cluster]) -> Vec<(&Cluster, Report, Option<Compiled>)> {
-    let mut validated = threads::each(clusters, |cluster| match compile(cluster) {
+    let mut validated = threads::map_in_threads(clusters, |cluster| match compile(cluster) {
         Ok(compiled) => {
             let plans = compiled.plans.iter().map(|(name, plan)| (*name, plan));
             let mut report = check_deployed(cluster, plans);
             report.extend(compiled.warnings.clone());
-            let is_fine = !report.has_errors();
-            (cluster, report, is_fine.then_some(compiled))
+            let is_valid = !report.has_errors();
+            (cluster, report, is_valid.then_some(compiled))
         }
         Err(report) => (cluster, report, None),
     });
@@ -117,7 +117,7 @@ pub(crate) fn check_and_compile_in<'c>(
 ) -> Vec<(&'c Cluster, Report, Option<Compiled>)> {
     let mut validated = check_and_compile(clusters);
     for (cluster, report, _) in &mut validated {
-        point_at_edits(workspace, cluster, report);
+        annotate_with_edits(workspace, cluster, report);
     }
     validated
 }
@@ -126,7 +126,9 @@ pub(crate) fn check_and_compile_in<'c>(
 pub(crate) fn summary(cluster: &Cluster, report: &Report) -> Option<String> {
     let counts = [(report.errors(), "error"), (report.warnings(), "warning")];
     let counts = counts.into_iter().filter(|(number, _)| *number > 0);
-    let parts: Vec<String> = counts.map(|(number, noun)| count(number, noun)).collect();
+    let parts: Vec<String> = counts
+        .map(|(number, noun)| pluralize(number, noun))
+        .collect();
     let (style, word) = match report.has_errors() {
         true => (ERROR, "error"),
         false => (WARNING, "warning"),
@@ -136,7 +138,7 @@ pub(crate) fn summary(cluster: &Cluster, report: &Report) -> Option<String> {
 }
 
 /// The findings of all clusters. A finding in a function that several clusters share is listed once.
-pub(crate) fn found(validated: &[(&Cluster, Report, Option<Compiled>)]) -> Report {
+pub(crate) fn format_findings(validated: &[(&Cluster, Report, Option<Compiled>)]) -> Report {
     let reports = validated.iter().map(|(_, report, _)| report);
     reports.flat_map(Report::iter).cloned().collect()
 }
@@ -171,7 +173,7 @@ pub(crate) fn of(
         refused |= result.is_none();
         compiled.extend(result);
     }
-    workspace.draw(&found);
+    workspace.print_findings(&found);
     eprint(&summaries);
     if refused {
         return Err(Failure::Refused);
@@ -192,7 +194,7 @@ impl Description {
         let named = names.map(|name| (name.value.to_string(), name.origin.clone()));
         Self {
             compiled,
-            named: named.collect(),
+            all_clusters: named.collect(),
             scope,
         }
     }
@@ -212,7 +214,7 @@ impl Description {
     pub(crate) fn ensure_fresh(&self, workspace: &Workspace) -> Result<(), Failure> {
         match sync(&self.tree(), &workspace.generated, &self.scope, Mode::Check)? {
             // Git may have written them since the last `gen`.
-            Outcome::Fresh => Ok(make_mounts_readable(&workspace.generated)?),
+            Outcome::UpToDate => Ok(make_mounts_readable(&workspace.generated)?),
             Outcome::Stale(_) | Outcome::Written(_) => Err(Failure::Machine(format!(
                 "{} is not what spec/ says now: run `cargo xtask diff` to see how it differs, and `cargo xtask gen` to write it",
                 workspace.display_path(&workspace.generated)
@@ -241,12 +243,12 @@ mod tests {
     fn a_finding_that_clusters_share_is_found_once() {
         let clusters = clusters();
         let mut validated = check_and_compile(&clusters);
-        let before = found(&validated).errors();
+        let before = format_findings(&validated).errors();
         for (_, report, _) in &mut validated {
             report.push(Diagnostic::error(None, "of a function that both call"));
         }
         assert!(validated.len() > 1, "several clusters are described");
-        assert_eq!(found(&validated).errors(), before + 1);
+        assert_eq!(format_findings(&validated).errors(), before + 1);
     }
 
     #[test]

@@ -8,7 +8,7 @@ use lurus_spec::component::Cluster;
 use lurus_spec::report::{Report, Style, render};
 
 use crate::Spec;
-use crate::repo::description::{Description, check_and_compile, found};
+use crate::repo::description::{Description, check_and_compile, format_findings};
 use crate::repo::sync::Scope;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
@@ -85,12 +85,12 @@ impl Tests {
         let shared = self.shared();
         if shared.findings.has_errors() {
             let workspace = workspace(self.clusters);
-            let drawn = render(
+            let rendered = render(
                 &shared.findings,
                 &|file| workspace.source(file),
                 Style::Plain,
             );
-            panic!("\n{drawn}");
+            panic!("\n{rendered}");
         }
         shared
     }
@@ -99,7 +99,7 @@ impl Tests {
 impl Compilation {
     fn of(clusters: &[Cluster]) -> Self {
         let judged = check_and_compile(clusters);
-        let findings = found(&judged);
+        let findings = format_findings(&judged);
         let digests = judged.iter();
         let digests = digests.map(|(.., compiled)| Some(compiled.as_ref()?.tree.digest()));
         let digests = digests.collect();

@@ -10,11 +10,11 @@ use crate::repo::workspace::Workspace;
 const LACKS_MEMORY: &str = "L0501";
 
 /// Besides those about memory, the options that add members or enlarge them. The empty one is the component itself.
-const OPTIONS: [&str; 9] = [
+const SIZING_OPTIONS: [&str; 9] = [
     "", "agents", "data", "of", "offsite", "on", "place", "replicas", "workers",
 ];
 
-pub(super) fn point_at_edits(workspace: &Workspace, cluster: &Cluster, report: &mut Report) {
+pub(super) fn annotate_with_edits(workspace: &Workspace, cluster: &Cluster, report: &mut Report) {
     let lacks_memory =
         |found: &Diagnostic| found.code.is_some_and(|own| own.as_str() == LACKS_MEMORY);
     if !report.iter().any(lacks_memory) {
@@ -40,7 +40,7 @@ fn may_need_memory(change: &Change) -> bool {
     let option = change.option.as_str();
     matches!(change.subject, Subject::Component(_))
         && change.origin.is_some()
-        && (option.contains("memory") || OPTIONS.contains(&option))
+        && (option.contains("memory") || SIZING_OPTIONS.contains(&option))
 }
 
 fn with_edits(mut finding: Diagnostic, edits: &[Change]) -> Diagnostic {

@@ -16,7 +16,7 @@ pub struct Manifest {
 }
 
 /// The file name of the manifest in its directory.
-pub const NAME: &str = ".manifest";
+pub const FILE_NAME: &str = ".manifest";
 
 impl Manifest {
     /// The manifest after a tree was written.
@@ -52,8 +52,8 @@ impl Manifest {
     #[must_use]
     pub fn renamed(self, from: &str, to: &str) -> Manifest {
         let moved = |path: TreePath| {
-            let inside = path.as_str().strip_prefix(from);
-            match inside.filter(|rest| rest.starts_with('/')) {
+            let relative_path = path.as_str().strip_prefix(from);
+            match relative_path.filter(|rest| rest.starts_with('/')) {
                 Some(rest) => TreePath::new(&format!("{to}{rest}")).unwrap_or(path),
                 None => path,
             }
@@ -101,7 +101,7 @@ impl Manifest {
 
     /// The entries of both manifests. If both have a path, the entry of this one is used.
     #[must_use]
-    pub fn with(self, mut others: Manifest) -> Manifest {
+    pub fn merged_with(self, mut others: Manifest) -> Manifest {
         others.digests.extend(self.digests);
         others
     }
@@ -129,7 +129,7 @@ impl Manifest {
     }
 
     /// Whether `gen` wrote this content at this path.
-    pub fn wrote(&self, path: &TreePath, content: &[u8]) -> bool {
+    pub fn has_content(&self, path: &TreePath, content: &[u8]) -> bool {
         let digests = self.digests.get(path);
         digests.is_some_and(|digests| digests.contains(&digest(content)))
     }
@@ -163,8 +163,8 @@ mod tests {
              2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881  b/c\n"
         );
         assert_eq!(Manifest::parse(&text), manifest);
-        assert!(manifest.wrote(&path("b/c"), b"x"));
-        assert!(!manifest.wrote(&path("b/c"), b"y"));
+        assert!(manifest.has_content(&path("b/c"), b"x"));
+        assert!(!manifest.has_content(&path("b/c"), b"y"));
         assert!(!manifest.contains(&path("b")));
     }
 
@@ -176,6 +176,6 @@ mod tests {
         );
         let manifest = Manifest::parse(&text);
         assert_eq!(manifest.paths().collect::<Vec<_>>(), [&path("a")]);
-        assert!(manifest.wrote(&path("a"), b"x") && manifest.wrote(&path("a"), b"y"));
+        assert!(manifest.has_content(&path("a"), b"x") && manifest.has_content(&path("a"), b"y"));
     }
 }

@@ -14,7 +14,7 @@ use toml::de::DeTable;
 
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
-use crate::system::terminal::{SUCCESS, count, print};
+use crate::system::terminal::{SUCCESS, pluralize, print};
 
 pub(crate) const PATH: &str = "spec/images.toml";
 
@@ -72,11 +72,11 @@ impl PinFile {
         pins: &BTreeMap<String, Image>,
     ) -> Result<(), Failure> {
         let matching_entries = self.entries.iter().filter(|entry| is_of_kind(&entry.name));
-        let (kept, mut gone): (Vec<_>, Vec<_>) =
+        let (kept, mut removed): (Vec<_>, Vec<_>) =
             matching_entries.partition(|entry| pins.get(&entry.name) == Some(&entry.image));
-        gone.sort_by_key(|entry| entry.span.start);
+        removed.sort_by_key(|entry| entry.span.start);
         let (mut text, mut changes) = (format!("{}\n", self.text.trim_end()), Vec::new());
-        for Entry { name, image, span } in gone.iter().rev() {
+        for Entry { name, image, span } in removed.iter().rev() {
             let line = text[..span.start].rfind('\n').unwrap_or_default();
             let start = text[..line].trim_end().len();
             let end = span.end + text[span.end..].find('\n').unwrap_or_default();
@@ -92,7 +92,7 @@ impl PinFile {
         if changes.is_empty() {
             return self.write(Vec::new());
         }
-        let expected = self.entries.len() - gone.len() - kept.len() + pins.len();
+        let expected = self.entries.len() - removed.len() - kept.len() + pins.len();
         if entries(&text).is_none_or(|entries| entries.len() != expected) {
             return Err(Failure::Machine(format!(
                 "{PATH} was not changed: write its images below `[images]`, one on each line"
@@ -116,7 +116,7 @@ impl PinFile {
 fn print_written(images: usize) -> Result<(), Failure> {
     print(&format!(
         "{SUCCESS}written:{SUCCESS:#} {} in {PATH}; `cargo xtask diff` shows the cost, and `cargo xtask gen` writes the files\n",
-        count(images, "image")
+        pluralize(images, "image")
     ))
 }
 

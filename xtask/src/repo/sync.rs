@@ -32,7 +32,7 @@ use lurus_spec::file_tree::{File, FileTree, TreeError, TreePath};
 
 pub use self::baseline::{Baseline, Comparison};
 pub use self::compare::{Changes, FileDiff, Kind};
-use self::compare::{OnDisk, compare};
+use self::compare::{DirSnapshot, compare};
 pub(crate) use self::modes::make_mounts_readable;
 pub use self::replace::Lock;
 use self::replace::Swap;
@@ -68,7 +68,7 @@ pub enum Scope {
 
 impl Scope {
     /// Whether a path belongs to this part.
-    pub fn holds(&self, path: &TreePath) -> bool {
+    pub fn contains(&self, path: &TreePath) -> bool {
         match self {
             Scope::All => true,
             Scope::Folder(folder) => path
@@ -83,7 +83,7 @@ impl Scope {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
     /// The directory already matched the tree; nothing was touched, in every mode.
-    Fresh,
+    UpToDate,
     /// [`Mode::Write`]: the directory had these differences, and now matches the tree.
     Written(Changes),
     /// [`Mode::Check`]: these are the differences.
@@ -91,24 +91,24 @@ pub enum Outcome {
 }
 
 /// The reason why a directory could not be read or written. The directory is unchanged, except after
-/// [`SyncError::LeftBehind`].
+/// [`SyncError::UserFileNotMoved`].
 #[derive(Debug)]
 pub enum SyncError {
     /// The disk refused; the error names the path.
-    Disk(io::Error),
+    Io(io::Error),
     /// There is something other than a folder where the directory should be.
     NotAFolder(Utf8PathBuf),
     /// The directory may not be changed.
     ReadOnly(Utf8PathBuf),
     /// Files that `gen` did not write are where it has to write.
-    InTheWay {
+    Conflict {
         /// The directory.
         dir: Utf8PathBuf,
         /// The files, relative to it.
         paths: Vec<String>,
     },
     /// The new tree is in place, but a file that another program saved during the run could not be moved into it.
-    LeftBehind {
+    UserFileNotMoved {
         /// The folder that has the file until the next run.
         old: Utf8PathBuf,
         /// Names the file.
@@ -124,17 +124,17 @@ pub enum SyncError {
 /// Waits until another run on the same directory ends. A missing directory counts as empty.
 ///
 /// # Errors
-/// [`SyncError`]; the directory is then as it was, except for [`SyncError::LeftBehind`].
+/// [`SyncError`]; the directory is then as it was, except for [`SyncError::UserFileNotMoved`].
 pub fn sync(
     tree: &FileTree,
     dir: &Utf8Path,
     scope: &Scope,
     mode: Mode,
 ) -> Result<Outcome, SyncError> {
-    sync_by(tree, dir, scope, mode, Swap::Exchange)
+    sync_with_swap(tree, dir, scope, mode, Swap::Exchange)
 }
 
-fn sync_by(
+fn sync_with_swap(
     tree: &FileTree,
     dir: &Utf8Path,
     scope: &Scope,
@@ -146,24 +146,24 @@ fn sync_by(
         Mode::Check => Lock::shared(dir)?,
     };
     // Files that `gen` wrote outside of the scope stay like those of others, and the new manifest still lists them.
-    let (ours, others) = OnDisk::manifest(dir)?.split(|path| scope.holds(path));
+    let (ours, others) = DirSnapshot::manifest(dir)?.split(|path| scope.contains(path));
     let full_tree = with_metadata(tree, dir, others.clone())?;
-    let disk = OnDisk::read(dir, &full_tree, ours)?;
+    let disk = DirSnapshot::read(dir, &full_tree, ours)?;
     let changes = compare(&full_tree, &disk);
     if changes.is_empty() {
-        return Ok(Outcome::Fresh);
+        return Ok(Outcome::UpToDate);
     }
     let (Mode::Write, Some(lock)) = (mode, lock) else {
         return Ok(Outcome::Stale(changes));
     };
     if !changes.conflicts.is_empty() {
         let paths = changes.conflicts.iter();
-        return Err(SyncError::InTheWay {
+        return Err(SyncError::Conflict {
             dir: dir.to_owned(),
             paths: paths.map(|path| path.display().to_string()).collect(),
         });
     }
-    let manifest = Manifest::of(tree).with(others);
+    let manifest = Manifest::of(tree).merged_with(others);
     digests::record(dir, &manifest, || {
         lock.replace(&full_tree, &disk, &changes, swap)
     })?;
@@ -172,10 +172,10 @@ fn sync_by(
 }
 
 /// The file that says what git and forges leave out of a reviewed diff.
-const ATTRIBUTES: &str = ".gitattributes";
+const ATTRIBUTES_FILE: &str = ".gitattributes";
 
 /// The folder of each cluster has generated attributes of its own.
-const FOLDED: &str = "\
+const GENERATED_ATTRIBUTES: &str = "\
 # Created once by `cargo xtask gen`; you may edit it. A pull request shows these files folded, or not at all.
 .manifest -diff linguist-generated gitlab-generated
 ";
@@ -190,39 +190,39 @@ fn with_metadata(tree: &FileTree, dir: &Utf8Path, others: Manifest) -> Result<Fi
             .map_err(SyncError::Reserved)
     };
     add(
-        manifest::NAME,
-        Manifest::of_paths(tree).with(others).to_file(),
+        manifest::FILE_NAME,
+        Manifest::of_paths(tree).merged_with(others).to_file(),
     )?;
-    if fs_err::symlink_metadata(dir.join(ATTRIBUTES)).is_err() {
-        add(ATTRIBUTES, File::text(FOLDED))?;
+    if fs_err::symlink_metadata(dir.join(ATTRIBUTES_FILE)).is_err() {
+        add(ATTRIBUTES_FILE, File::text(GENERATED_ATTRIBUTES))?;
     }
     Ok(full_tree)
 }
 
 impl From<io::Error> for SyncError {
     fn from(error: io::Error) -> SyncError {
-        SyncError::Disk(error)
+        SyncError::Io(error)
     }
 }
 
 impl fmt::Display for SyncError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&match self {
-            SyncError::Disk(error) => format!("{error}; nothing was changed"),
+            SyncError::Io(error) => format!("{error}; nothing was changed"),
             SyncError::NotAFolder(dir) => format!(
                 "{dir} is not a folder; move it away (`mv {dir} {dir}.old`) and run the command again"
             ),
             SyncError::ReadOnly(dir) => format!(
                 "{dir} is read-only, so nothing was changed; make it writable (`chmod u+rwx {dir}`, or mount its file system for writing) and run the command again"
             ),
-            SyncError::InTheWay { dir, paths } => {
+            SyncError::Conflict { dir, paths } => {
                 let paths = paths.iter().map(|path| format!("\n  {dir}/{path}"));
                 format!(
                     "nothing was changed, because files that `gen` did not write are where it has to write:{}\nmove or delete them, and run the command again",
                     paths.collect::<String>()
                 )
             }
-            SyncError::LeftBehind { old, error } => format!(
+            SyncError::UserFileNotMoved { old, error } => format!(
                 "the new files are in place, but a file that was saved during the run is still in {old}: {error}; move it before the next run"
             ),
             SyncError::Reserved(error) => {

@@ -25,11 +25,11 @@ pub(crate) struct Workspace {
     /// The default of `--on` for all commands, if the repository sets one.
     pub(crate) default_target: Option<On>,
     /// In a temporary copy, the directory of generated files that git has.
-    pub(crate) copy_of: Option<Utf8PathBuf>,
+    pub(crate) original_generated: Option<Utf8PathBuf>,
 }
 
 /// The file that every repository of clusters has.
-const DESCRIPTION: &str = "spec/lib.rs";
+const DESCRIPTION_FILE: &str = "spec/lib.rs";
 
 impl Workspace {
     /// The folder in which the runbook's commands are typed: they name the generated files from there.
@@ -46,14 +46,14 @@ impl Workspace {
     /// Finds the repository of the package that cargo runs, or else the one that contains the working directory. `generated`
     /// replaces its directory of generated files.
     pub(crate) fn new(spec: Spec, generated: Option<Utf8PathBuf>) -> Result<Workspace, Failure> {
-        let here = camino::absolute_utf8(Utf8Path::new("."))
+        let current_dir = camino::absolute_utf8(Utf8Path::new("."))
             .map_err(|error| Failure::Usage(format!("the working directory: {error}")))?;
         let package = std::env::var("CARGO_MANIFEST_DIR").unwrap_or_default();
-        let package = camino::absolute_utf8(package).unwrap_or_else(|_| here.clone());
-        let root = root_of(&package);
-        let root = root.or_else(|| root_of(&here)).ok_or_else(|| {
+        let package = camino::absolute_utf8(package).unwrap_or_else(|_| current_dir.clone());
+        let root = find_root(&package);
+        let root = root.or_else(|| find_root(&current_dir)).ok_or_else(|| {
             Failure::Usage(format!(
-                "neither {here} nor a folder above it has {DESCRIPTION}, where clusters are described: change to a repository that has it"
+                "neither {current_dir} nor a folder above it has {DESCRIPTION_FILE}, where clusters are described: change to a repository that has it"
             ))
         })?;
         let generated = match generated {
@@ -65,13 +65,13 @@ impl Workspace {
             spec,
             root: root.to_owned(),
             generated,
-            default_target: On::default_in(root)?,
-            copy_of: None,
+            default_target: On::configured_default(root)?,
+            original_generated: None,
         })
     }
 
     /// The same repository with another directory of generated files.
-    pub(crate) fn at(&self, generated: Utf8PathBuf) -> Workspace {
+    pub(crate) fn with_generated_dir(&self, generated: Utf8PathBuf) -> Workspace {
         Workspace {
             generated,
             ..self.clone()
@@ -79,17 +79,17 @@ impl Workspace {
     }
 
     /// The folder that contains the generated files, whatever their own folder is called.
-    pub(crate) fn above_generated(&self) -> &Utf8Path {
+    pub(crate) fn generated_parent(&self) -> &Utf8Path {
         self.generated.parent().unwrap_or(&self.root)
     }
 
     /// Whether it is a temporary copy, in which nothing that is written lasts.
     pub(crate) fn is_scratch(&self) -> bool {
-        self.copy_of.is_some()
+        self.original_generated.is_some()
     }
 
     /// The folder with the sealed secrets of all clusters.
-    pub(crate) fn secrets(&self) -> Utf8PathBuf {
+    pub(crate) fn secrets_dir(&self) -> Utf8PathBuf {
         self.generated.with_file_name("secrets")
     }
 
@@ -106,7 +106,7 @@ impl Workspace {
     }
 
     /// Prints findings on standard error.
-    pub(crate) fn draw(&self, report: &Report) {
+    pub(crate) fn print_findings(&self, report: &Report) {
         eprint(&render(report, &|file| self.source(file), Style::Colour));
     }
 
@@ -130,7 +130,7 @@ impl Workspace {
 }
 
 /// The nearest folder with a description, from this folder upwards.
-fn root_of(folder: &Utf8Path) -> Option<&Utf8Path> {
+fn find_root(folder: &Utf8Path) -> Option<&Utf8Path> {
     let mut folders = folder.ancestors();
-    folders.find(|folder| folder.join(DESCRIPTION).is_file())
+    folders.find(|folder| folder.join(DESCRIPTION_FILE).is_file())
 }

@@ -33,7 +33,7 @@ impl Anyway {
                 Waivers::default()
             }
             Some([]) => Waivers::of(true),
-            names => Waivers::named(names.unwrap_or_default()),
+            names => Waivers::for_risks(names.unwrap_or_default()),
         }
     }
 }
@@ -51,13 +51,13 @@ mod tests {
         cluster: String,
     }
 
-    fn waived(flags: &str, yes: bool) -> Option<Vec<&'static str>> {
+    fn waived_risks(flags: &str, yes: bool) -> Option<Vec<&'static str>> {
         let line = Line::try_parse_from(format!("rollout {flags} shop").split_whitespace());
         let waivers = line.ok()?.anyway.waivers(yes);
         let risks = Risk::WAIVABLE.into_iter();
         Some(
             risks
-                .filter(|risk| waivers.cover(*risk))
+                .filter(|risk| waivers.covers(*risk))
                 .map(Risk::name)
                 .collect(),
         )
@@ -65,16 +65,16 @@ mod tests {
 
     #[test]
     fn a_script_waives_only_what_it_names() {
-        assert_eq!(waived("", false), Some(vec![]));
-        assert_eq!(waived("--anyway", true), Some(vec![]));
+        assert_eq!(waived_risks("", false), Some(vec![]));
+        assert_eq!(waived_risks("--anyway", true), Some(vec![]));
         assert_eq!(
-            waived("--anyway", false),
+            waived_risks("--anyway", false),
             Some(Risk::WAIVABLE.map(Risk::name).into())
         );
         assert_eq!(
-            waived("--anyway=outage,host-down --anyway=manual-step", true),
+            waived_risks("--anyway=outage,host-down --anyway=manual-step", true),
             Some(vec!["outage", "host-down", "manual-step"])
         );
-        assert_eq!(waived("--anyway=data-loss", false), None);
+        assert_eq!(waived_risks("--anyway=data-loss", false), None);
     }
 }

@@ -7,7 +7,7 @@ use clap::Args;
 
 use crate::system::outcome::Failure;
 use crate::system::target::On;
-use crate::system::terminal::{eprint, is_agreed, print};
+use crate::system::terminal::{confirm, eprint, print};
 
 /// What `--plan` means without a file.
 const TERMINAL: &str = "-";
@@ -37,13 +37,13 @@ impl Consent {
     }
 
     /// The file that gets the steps as a script.
-    pub(crate) fn script(&self) -> Option<&Utf8Path> {
+    pub(crate) fn script_path(&self) -> Option<&Utf8Path> {
         self.plan.as_deref().filter(|file| *file != TERMINAL)
     }
 
     /// Whether the steps may run long after they were planned: after a question, or from a script.
-    pub(crate) fn may_wait(&self) -> bool {
-        self.script().is_some() || (self.plan.is_none() && !self.yes)
+    pub(crate) fn may_be_delayed(&self) -> bool {
+        self.script_path().is_some() || (self.plan.is_none() && !self.yes)
     }
 
     /// Whether to begin, after the steps were shown. Fails if the operator declines.
@@ -52,7 +52,7 @@ impl Consent {
             print("nothing was changed\n")?;
             return Ok(false);
         }
-        match self.yes || is_agreed(question)? {
+        match self.yes || confirm(question)? {
             true => Ok(true),
             false => Err(Failure::Machine(
                 "nothing was changed, because the answer was not `y`".to_owned(),

@@ -16,8 +16,8 @@ use crate::backend::shell::{FUNCTIONS, Shell};
 use crate::observe::alerts::Alerts;
 use crate::planner::restart::RollingRestart;
 use crate::run::script::script;
-use crate::safety::{State, Waivers, check, healthy};
-use crate::step::{Reason, Restart, Stage};
+use crate::safety::{State, Waivers, check, health_gate};
+use crate::step::{Restart, RestartReason, Stage};
 use crate::system::outcome::Failure;
 use crate::system::remote::map_limited;
 use crate::system::target::On;
@@ -55,11 +55,11 @@ static CLUSTER: LazyLock<Compiled> = LazyLock::new(|| {
 struct Hosts {
     folder: tempfile::TempDir,
     group: &'static str,
-    reason: Reason,
+    reason: RestartReason,
 }
 
 impl Hosts {
-    fn new(group: &'static str, reason: Reason) -> Self {
+    fn new(group: &'static str, reason: RestartReason) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let hosts = Self {
             folder,
@@ -84,7 +84,7 @@ impl Hosts {
             prelude,
         };
         let workload = plan.workload(&group.parse().unwrap()).unwrap();
-        let runtime = runtime::of(On::Hosts, plan);
+        let runtime = runtime::for_target(On::Hosts, plan);
         let leaders = [self.read("primary").trim().to_owned()].into();
         let alerts = Alerts::none_firing(plan, On::Hosts, |_| true);
         // A command begins by reading the alerts.
@@ -102,9 +102,9 @@ impl Hosts {
             is_running: true,
         });
         let mut stages = rolling.stages(&Vec::from_iter(members));
-        stages.push(healthy(&workload.component));
-        let mut state = State::running(plan, |_, _| true, &leaders);
-        (state.alerts, state.leaves_settings) = (alerts, true);
+        stages.push(health_gate(&workload.component));
+        let mut state = State::assume_healthy(plan, |_, _| true, &leaders);
+        (state.alerts, state.skips_settings) = (alerts, true);
         state
             .restarted
             .extend((!self.flags("new.").is_empty()).then(|| group.to_owned()));
@@ -112,13 +112,15 @@ impl Hosts {
             .stages()
             .to_vec();
         // It only measures, and the number of its calls depends on the clock.
-        stages.iter_mut().for_each(|stage| stage.watch = None);
+        stages
+            .iter_mut()
+            .for_each(|stage| stage.leader_watch = None);
         Ok((shell, stages))
     }
 
     fn run(&self, settings: &str) -> Result<(), Failure> {
         let (shell, stages) = self.plan(settings)?;
-        shell.all(&stages)
+        shell.run_stages(&stages)
     }
 
     fn read(&self, name: &str) -> String {
@@ -145,7 +147,7 @@ impl Hosts {
     }
 }
 
-fn survives_every_fault(group: &'static str, members: usize, reason: Reason) {
+fn survives_every_fault(group: &'static str, members: usize, reason: RestartReason) {
     let healthy = Hosts::new(group, reason);
     healthy.run("").unwrap();
     healthy.assert_done(members, "no fault");
@@ -185,25 +187,25 @@ fn survives_every_fault(group: &'static str, members: usize, reason: Reason) {
 
 #[test]
 fn a_release_survives_every_fault() {
-    survives_every_fault("web", 2, Reason::Changed);
+    survives_every_fault("web", 2, RestartReason::Changed);
 }
 
 #[test]
 fn a_restart_of_postgresql_survives_every_fault() {
-    survives_every_fault("pg", 3, Reason::Requested);
+    survives_every_fault("pg", 3, RestartReason::Requested);
 }
 
 #[test]
 fn the_restarts_of_a_rotation_survive_every_fault() {
-    survives_every_fault("pg", 3, Reason::Secrets);
+    survives_every_fault("pg", 3, RestartReason::Secrets);
 }
 
 #[test]
 fn a_member_that_became_the_primary_after_the_plan_gets_a_switchover() {
-    let hosts = Hosts::new("pg", Reason::Requested);
+    let hosts = Hosts::new("pg", RestartReason::Requested);
     let (shell, stages) = hosts.plan("").unwrap();
     hosts.write("primary", "pg-2\n");
-    shell.ask(&script("restart", "", &stages)).unwrap();
+    shell.query(&script("restart", "", &stages)).unwrap();
     hosts.assert_done(3, "");
 }
 
@@ -212,11 +214,12 @@ fn a_late_crash_fails_the_release_and_rolls_every_instance_back() {
     // Three looks find a worker started, and one a web instance. That crashes only after the second instance has its release.
     for (group, looks, restarts) in [("single", 4, 1), ("worker", 4, 1), ("web", 2, 2)] {
         for is_script in [false, true] {
-            let hosts = Hosts::new(group, Reason::Changed);
+            let hosts = Hosts::new(group, RestartReason::Changed);
             let (shell, stages) = hosts.plan(&format!("crashes_after={looks}")).unwrap();
             assert!(match is_script {
-                true => shell.ask(&script("rollout", "", &stages)).is_err(),
-                false => format!("{:?}", shell.all(&stages)).contains("-1 has crashed since"),
+                true => shell.query(&script("rollout", "", &stages)).is_err(),
+                false =>
+                    format!("{:?}", shell.run_stages(&stages)).contains("-1 has crashed since"),
             });
             assert_eq!(hosts.read("calls").matches("restart").count(), restarts);
             assert_eq!(hosts.flags("new."), BTreeSet::new(), "{group}");

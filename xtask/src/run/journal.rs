@@ -6,7 +6,7 @@ use std::fs::File;
 use fs_err as fs;
 use lurus_spec::plan::Plan;
 use lurus_spec::plan::automation::Values;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 use super::Phase;
 use crate::backend::shell::Shell;
@@ -14,11 +14,11 @@ use crate::observe::Observer;
 use crate::observe::journal::{Attempt, Journal, Journals, local_folder};
 use crate::planner::procedure::Abandonment;
 use crate::system::outcome::{Failure, refuse};
-use crate::system::remote::each;
+use crate::system::remote::parallel_map;
 use crate::system::target::On;
 
 /// For the prelude of a shell that may take the lock although there is a journal.
-pub(crate) const RESUMES: &str = "resumes_procedure=yes\n";
+pub(crate) const RESUME_PRELUDE: &str = "resumes_procedure=yes\n";
 
 /// The journals of a cluster, open for writing.
 pub(crate) struct JournalFiles<'a> {
@@ -55,7 +55,7 @@ impl<'a> JournalFiles<'a> {
 
     pub(super) fn abandon(&self, abandonment: &Abandonment<'_>) -> Result<(), Failure> {
         self.ensure_unchanged()?;
-        self.lift(&abandonment.lifted)?;
+        self.lift_guards(&abandonment.lifted_guards)?;
         if let Some(guard) = abandonment.guard {
             self.write("abandon", &guard.json())?;
         }
@@ -75,7 +75,9 @@ impl<'a> JournalFiles<'a> {
 
     fn ensure_unchanged(&self) -> Result<(), Failure> {
         let observer = Observer::new(self.plan, self.on, self.shell);
-        let now = observer.only(self.observed.remote_hosts()).observe(&[]);
+        let now = observer
+            .with_hosts(self.observed.remote_hosts())
+            .observe(&[]);
         let now = Journals::of(self.plan, self.on, &now).map_err(Failure::Machine)?;
         if now.unfinished == self.observed.unfinished {
             return Ok(());
@@ -84,7 +86,7 @@ impl<'a> JournalFiles<'a> {
         refuse(vec![why.to_owned()])
     }
 
-    fn lift(&self, guards: &[&Journal]) -> Result<(), Failure> {
+    fn lift_guards(&self, guards: &[&Journal]) -> Result<(), Failure> {
         let mut guards = guards.iter();
         guards.try_for_each(|guard| self.write("forget", &guard.began))
     }
@@ -95,10 +97,10 @@ impl<'a> JournalFiles<'a> {
             let why = "cannot record the progress, because no host answers by ssh";
             return Err(Failure::Machine(why.to_owned()));
         }
-        let input = quoted(&["printf", r"%s\n", text]);
-        let problems = each(&seen.hosts, |host| {
+        let input = shell_line(&["printf", r"%s\n", text]);
+        let problems = parallel_map(&seen.hosts, |host| {
             let line = format!("{input} | {}", seen.line(host, word));
-            let why = self.shell.ask(&line).err()?;
+            let why = self.shell.query(&line).err()?;
             Some(format!(
                 "cannot record the progress in {host}:{folder}: {why}"
             ))
@@ -109,26 +111,26 @@ impl<'a> JournalFiles<'a> {
 }
 
 /// The journal of the operation that runs.
-pub(crate) struct Recorder<'a> {
+pub(crate) struct JournalRecorder<'a> {
     files: &'a JournalFiles<'a>,
     journal: Journal,
     /// The abandoned runs whose guards its end lifts.
-    supersedes: Vec<&'a Journal>,
+    superseded_runs: Vec<&'a Journal>,
     /// What the hosts have.
     saved: RefCell<Option<Journal>>,
     has_locked: Cell<bool>,
 }
 
-impl<'a> Recorder<'a> {
+impl<'a> JournalRecorder<'a> {
     pub(crate) fn new(
         files: &'a JournalFiles<'a>,
         journal: Journal,
-        supersedes: Vec<&'a Journal>,
+        superseded_runs: Vec<&'a Journal>,
     ) -> Self {
         Self {
             files,
             journal,
-            supersedes,
+            superseded_runs,
             saved: RefCell::new(files.observed.unfinished.clone()),
             has_locked: Cell::new(false),
         }
@@ -142,12 +144,12 @@ impl<'a> Recorder<'a> {
         if !self.has_locked.replace(true) {
             self.files.ensure_unchanged()?;
         }
-        if checkpoint.done == self.journal.steps.len() {
-            self.files.lift(&self.supersedes)?;
+        if checkpoint.completed_steps == self.journal.steps.len() {
+            self.files.lift_guards(&self.superseded_runs)?;
             self.end()?;
         } else if checkpoint.is_recorded {
             let journal = Journal {
-                done: checkpoint.done,
+                done: checkpoint.completed_steps,
                 values,
                 ..self.journal.clone()
             };
@@ -160,7 +162,7 @@ impl<'a> Recorder<'a> {
     }
 
     /// A step could not be planned, or its product has refused it. If everything still runs, there is nothing to resume.
-    pub(super) fn refused(&self, phase: &Phase) -> Result<(), Failure> {
+    pub(super) fn record_refusal(&self, phase: &Phase) -> Result<(), Failure> {
         if phase.checkpoint.is_some_and(|at| at.may_be_refused) {
             self.end()?;
         }
@@ -168,7 +170,7 @@ impl<'a> Recorder<'a> {
     }
 
     /// Says how to resume, if the hosts have the journal.
-    pub(crate) fn advice(&self) -> Option<String> {
+    pub(crate) fn resume_advice(&self) -> Option<String> {
         self.saved.borrow().as_ref().map(Journal::refusal)
     }
 

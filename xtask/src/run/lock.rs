@@ -12,24 +12,24 @@ use std::time::SystemTime;
 use lurus_spec::file_tree::digest;
 use lurus_spec::plan::Plan;
 use lurus_spec::targets::hosts::holds::Hold;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
 use crate::backend::shell::Shell;
 use crate::observe::history::{Deployment, History, missing_commits};
 use crate::repo::commit::Checkout;
-use crate::system::account::{ACCOUNT, expanded, is_abandoned};
-use crate::system::interrupt::{self, Deferred};
+use crate::system::account::{SHELL_ACCOUNT, is_abandoned, shell_expand};
+use crate::system::interrupt::{self, InterruptGuard};
 use crate::system::outcome::{Failure, refuse};
-use crate::system::remote::{each, last_line};
+use crate::system::remote::{last_line, parallel_map};
 use crate::system::terminal::{WARNING, eprint};
 
 /// Shell words for the time, and for the person who started a CI job.
-const NOW: &str = "$(date -u '+%F %T')";
-const PERSON: &str = "${GITHUB_ACTOR:-${GITLAB_USER_LOGIN:-$(id -un)}} on $(uname -n)";
+const SHELL_NOW: &str = "$(date -u '+%F %T')";
+const SHELL_CI_USER: &str = "${GITHUB_ACTOR:-${GITLAB_USER_LOGIN:-$(id -un)}} on $(uname -n)";
 
 /// The statuses of `lock` in `lock.sh`.
-const HELD: u8 = 10;
-const REFUSED: u8 = 11;
+const EXIT_HELD: u8 = 10;
+const EXIT_REFUSED: u8 = 11;
 
 pub(crate) struct HostLock<'a> {
     pub(crate) plan: &'a Plan,
@@ -68,10 +68,10 @@ impl<'a> HostLock<'a> {
     }
 
     /// The same lock for another entry in the history, whatever has run since the plan.
-    pub(super) fn renewed(&self) -> Self {
+    pub(super) fn with_new_entry(&self) -> Self {
         Self::new(self.plan, self.shell, self.hosts.clone(), self.command)
             .with_workaround(self.has_workaround)
-            .deploying(self.deployment.clone())
+            .with_deployment(self.deployment.clone())
     }
 
     /// If the work fails and hosts have died meanwhile, the failure names `--without`.
@@ -82,12 +82,15 @@ impl<'a> HostLock<'a> {
         }
     }
 
-    pub(crate) fn deploying(self, deployment: Deployment) -> Self {
+    pub(crate) fn with_deployment(self, deployment: Deployment) -> Self {
         Self { deployment, ..self }
     }
 
     /// The lock for a plan that holds only while the hosts have these histories.
-    pub(crate) fn planned_at<'h>(self, histories: impl IntoIterator<Item = &'h History>) -> Self {
+    pub(crate) fn with_histories<'h>(
+        self,
+        histories: impl IntoIterator<Item = &'h History>,
+    ) -> Self {
         let ids = histories
             .into_iter()
             .map(|history| history.last_id().to_owned());
@@ -100,28 +103,31 @@ impl<'a> HostLock<'a> {
 
     /// The same with the histories that they have now. A command that delivers files names their checkout, which has to contain the
     /// deployed commit.
-    pub(crate) fn planned_now(self, checkout: Option<&Checkout>) -> Result<Self, Failure> {
-        let answers = History::ask(self.plan, self.shell, &self.hosts, 1);
+    pub(crate) fn with_current_histories(
+        self,
+        checkout: Option<&Checkout>,
+    ) -> Result<Self, Failure> {
+        let answers = History::fetch(self.plan, self.shell, &self.hosts, 1);
         let unreachable = answers.iter().filter_map(|answer| answer.as_ref().err());
         refuse(unreachable.cloned().collect())?;
         if let Some(checkout) = checkout {
             let cluster = self.plan.folder.as_str();
             refuse(missing_commits(cluster, checkout, answers.iter().flatten()))?;
         }
-        Ok(self.planned_at(answers.iter().flatten()))
+        Ok(self.with_histories(answers.iter().flatten()))
     }
 
     /// Does the work while this process has the lock on all hosts. A signal stops the work, and not the release.
-    pub(super) fn during<T>(
+    pub(super) fn with_lock<T>(
         &self,
         work: impl FnOnce() -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        let signals = Deferred::begin()?;
-        let time = expanded(NOW);
-        let holder = self.holder(&me(), &time);
+        let signals = InterruptGuard::begin()?;
+        let time = shell_expand(SHELL_NOW);
+        let holder = self.holder_info(&current_process(), &time);
         if let Err(failure) = self.acquire(&holder, &time) {
             // Also where it seems to have failed: only the answer may have been lost.
-            signals.clean_up(|| drop(self.release("unused", &holder)));
+            signals.run_uninterruptible(|| drop(self.release("unused", &holder)));
             return Err(failure);
         }
         let done = work();
@@ -131,10 +137,10 @@ impl<'a> HostLock<'a> {
             Err(_) => "failed",
         };
         let mut unreachable = Vec::new();
-        let was_interrupted = signals.clean_up(|| {
-            for (host, kept) in self.release(result, &holder) {
+        let was_interrupted = signals.run_uninterruptible(|| {
+            for (host, unreleased) in self.release(result, &holder) {
                 unreachable.push(host);
-                eprint(&format!("{WARNING}warning:{WARNING:#} {kept}\n"));
+                eprint(&format!("{WARNING}warning:{WARNING:#} {unreleased}\n"));
             }
         });
         if was_interrupted && done.is_ok() {
@@ -144,7 +150,7 @@ impl<'a> HostLock<'a> {
         }
         let others_answer = (1..self.hosts.len()).contains(&unreachable.len());
         done.map_err(|failure| match self.has_workaround && others_answer {
-            true => failure.then(&crate::observe::skipped_hosts::workaround(&unreachable)),
+            true => failure.with_advice(&crate::observe::skipped_hosts::workaround(&unreachable)),
             false => failure,
         })
     }
@@ -155,31 +161,31 @@ impl<'a> HostLock<'a> {
             &self.id,
             self.command,
             time,
-            &expanded(PERSON),
+            &shell_expand(SHELL_CI_USER),
             &self.json(),
         ]
         .join("\t");
-        let refused = each(&self.hosts, |host| {
-            let lock = quoted(&[
+        let refused = parallel_map(&self.hosts, |host| {
+            let lock = shell_line(&[
                 "lock",
                 &state,
                 host,
                 holder,
                 &entry,
                 self.last_entry(host),
-                &holds(),
+                &blocking_marks(),
             ]);
             let mut answer = self.status_of(&lock);
-            if answer.0 == HELD && is_abandoned(&answer.1) {
-                let unlock = quoted(&["unlock", &state, host, "interrupted", &answer.1]);
+            if answer.0 == EXIT_HELD && is_abandoned(&answer.1) {
+                let unlock = shell_line(&["unlock", &state, host, "interrupted", &answer.1]);
                 answer = self.status_of(&format!("{unlock} && {lock}"));
             }
             match answer {
                 (0, _) => None,
-                (HELD, by) => Some(format!(
+                (EXIT_HELD, by) => Some(format!(
                     "{host} is locked by {by}; if that has ended, `cargo xtask rollout {cluster} --unlock` removes the lock"
                 )),
-                (REFUSED, why) => Some(why),
+                (EXIT_REFUSED, why) => Some(why),
                 (_, why) => Some(format!("{host} cannot be locked: {why}")),
             }
         });
@@ -189,7 +195,7 @@ impl<'a> HostLock<'a> {
 
     /// The exit status of a line, and the last that it has printed.
     fn status_of(&self, line: &str) -> (u8, String) {
-        let answer = self.shell.ask(&quoted(&["with_status", line]));
+        let answer = self.shell.query(&shell_line(&["with_status", line]));
         let answer = answer.unwrap_or_else(|why| format!("255 {why}"));
         let (status, text) = answer.split_once(' ').unwrap_or_default();
         (
@@ -202,8 +208,8 @@ impl<'a> HostLock<'a> {
     pub(crate) fn force_release(&self) -> Result<(), Failure> {
         match self.release("interrupted", "").as_slice() {
             [] => Ok(()),
-            kept => Err(Failure::Machine(
-                Vec::from_iter(kept.iter().map(|(_, why)| why.as_str())).join("\n"),
+            unreleased => Err(Failure::Machine(
+                Vec::from_iter(unreleased.iter().map(|(_, why)| why.as_str())).join("\n"),
             )),
         }
     }
@@ -211,12 +217,12 @@ impl<'a> HostLock<'a> {
     /// Returns a message for each host that keeps the lock.
     fn release(&self, result: &str, holder: &str) -> Vec<(&'a str, String)> {
         let state = Hosts::state_folder(self.plan);
-        let kept = each(&self.hosts, |host| {
-            let unlock = quoted(&["unlock", &state, host, result, holder]);
-            let why = self.shell.ask(&unlock).err()?;
+        let unreleased = parallel_map(&self.hosts, |host| {
+            let unlock = shell_line(&["unlock", &state, host, result, holder]);
+            let why = self.shell.query(&unlock).err()?;
             Some((*host, format!("{host} keeps its lock, {state}/lock: {why}")))
         });
-        kept.into_iter().flatten().collect()
+        unreleased.into_iter().flatten().collect()
     }
 
     /// The lines with which a script takes the same lock, and releases it however it ends.
@@ -226,16 +232,19 @@ impl<'a> HostLock<'a> {
         }
         let (state, cluster) = (Hosts::state_folder(self.plan), &self.plan.folder);
         let hosts = self.hosts.iter();
-        let hosts = hosts.map(|host| quoted(&[&format!("{host}:{}", self.last_entry(host))]));
+        let hosts = hosts.map(|host| shell_line(&[&format!("{host}:{}", self.last_entry(host))]));
         let hosts = hosts.collect::<Vec<_>>().join(" ");
-        let holder = self.holder(&format!("{ACCOUNT} (process $$)"), "$lock_time");
-        let holds = holds();
-        let (head, json) = (quoted(&[&self.id, self.command]), quoted(&[&self.json()]));
+        let holder = self.holder_info(&format!("{SHELL_ACCOUNT} (process $$)"), "$lock_time");
+        let holds = blocking_marks();
+        let (head, json) = (
+            shell_line(&[&self.id, self.command]),
+            shell_line(&[&self.json()]),
+        );
         format!(
-            r#"{}lock_time={NOW}
+            r#"{}lock_time={SHELL_NOW}
 lock_holder="{holder}"
 lock_holds='{holds}'
-lock_entry=$(printf '%s\t%s\t%s\t%s\t%s' {head} "$lock_time" "{PERSON}" {json})
+lock_entry=$(printf '%s\t%s\t%s\t%s\t%s' {head} "$lock_time" "{SHELL_CI_USER}" {json})
 lock_hosts {cluster} {state} {hosts}
 "#,
             include_str!("script_lock.sh")
@@ -251,7 +260,7 @@ lock_hosts {cluster} {state} {hosts}
     }
 
     /// What others are told when they find the lock.
-    fn holder(&self, process: &str, time: &str) -> String {
+    fn holder_info(&self, process: &str, time: &str) -> String {
         let commit = self.deployment.commit.as_ref();
         let commit = commit.map(|commit| format!(", with commit {},", commit.short()));
         format!("{process}{} since {time} UTC", commit.unwrap_or_default())
@@ -259,12 +268,16 @@ lock_hosts {cluster} {state} {hosts}
 }
 
 /// The marks at which the lock is refused. They may have appeared since the plan was checked.
-fn holds() -> String {
-    let barring = Hold::ALL.into_iter().filter(|hold| hold.bars_commands());
-    Vec::from_iter(barring.map(Hold::pattern)).join(" ")
+fn blocking_marks() -> String {
+    let blocking = Hold::ALL.into_iter().filter(|hold| hold.blocks_commands());
+    Vec::from_iter(blocking.map(Hold::pattern)).join(" ")
 }
 
 /// This process, for whoever finds its lock.
-fn me() -> String {
-    format!("{} (process {})", expanded(ACCOUNT), std::process::id())
+fn current_process() -> String {
+    format!(
+        "{} (process {})",
+        shell_expand(SHELL_ACCOUNT),
+        std::process::id()
+    )
 }

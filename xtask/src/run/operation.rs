@@ -44,7 +44,7 @@ pub(crate) trait Operation {
     }
 
     /// The values that its journal keeps for a resumed run.
-    fn values(&self) -> Values {
+    fn journal_values(&self) -> Values {
         Values::new()
     }
 
@@ -64,12 +64,17 @@ pub(crate) trait Operation {
     }
 
     /// A stage has succeeded, and has printed `output`.
-    fn succeeded(&mut self, _phase: usize, _stage: &Stage, _output: &str) -> Result<(), Failure> {
+    fn on_stage_success(
+        &mut self,
+        _phase: usize,
+        _stage: &Stage,
+        _output: &str,
+    ) -> Result<(), Failure> {
         Ok(())
     }
 
     /// A stage has failed, and is not undone yet. With `Ok`, the runner goes on to the next one.
-    fn failed(
+    fn on_stage_failure(
         &mut self,
         _phase: usize,
         _stage: &Stage,
@@ -85,7 +90,7 @@ pub(crate) trait Operation {
     }
 
     /// Adds what the operator can do about any failure of a phase. `is_undone` says that the undo of a stage has succeeded.
-    fn advise(&self, _phase: usize, failure: Failure, _is_undone: bool) -> Failure {
+    fn add_advice(&self, _phase: usize, failure: Failure, _is_undone: bool) -> Failure {
         failure
     }
 }
@@ -94,7 +99,7 @@ pub(crate) trait Operation {
 pub(super) struct SimpleOperation<'a>(pub(super) &'a str);
 
 impl Operation for SimpleOperation<'_> {
-    fn advise(&self, _phase: usize, failure: Failure, _is_undone: bool) -> Failure {
-        failure.then(self.0)
+    fn add_advice(&self, _phase: usize, failure: Failure, _is_undone: bool) -> Failure {
+        failure.with_advice(self.0)
     }
 }

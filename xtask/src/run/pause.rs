@@ -9,11 +9,11 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::backend::shell::Shell;
-use crate::step::Watch;
-use crate::system::remote::each;
+use crate::step::LeaderWatch;
+use crate::system::remote::parallel_map;
 
 /// The shortest time between two questions while a leader is replaced, and while another member is.
-const OFTEN: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const MIN_INTERVAL: Duration = Duration::from_secs(3);
 
 /// How long a new member may take to lead after the work is done.
@@ -21,10 +21,10 @@ const GRACE_PERIOD: Duration = Duration::from_secs(60);
 
 /// The longest pause of each component.
 #[derive(Debug, Default)]
-pub(crate) struct Pauses(BTreeMap<String, Duration>);
+pub(crate) struct LeaderDowntime(BTreeMap<String, Duration>);
 
-impl Pauses {
-    pub(crate) fn note(&mut self, watch: Option<&Watch>, pause: Duration) {
+impl LeaderDowntime {
+    pub(crate) fn record(&mut self, watch: Option<&LeaderWatch>, pause: Duration) {
         if let Some(watch) = watch {
             let longest = self.0.entry(watch.component.clone()).or_default();
             *longest = pause.max(*longest);
@@ -49,26 +49,30 @@ impl Pauses {
 }
 
 /// Does the work, and returns the longest time in which a leader may have been missing.
-pub(crate) fn watching<R>(
+pub(crate) fn watch_leaders<R>(
     shell: &Shell<'_>,
-    watch: Option<&Watch>,
+    watch: Option<&LeaderWatch>,
     work: impl FnOnce() -> R,
 ) -> (R, Duration) {
     let Some(watch) = watch else {
         return (work(), Duration::ZERO);
     };
-    let leads = |line: &str| shell.ask(line).is_ok();
-    let interval = if watch.is_leader { OFTEN } else { MIN_INTERVAL };
-    during(interval, leaders(&watch.lines, &leads), work)
+    let leads = |line: &str| shell.query(line).is_ok();
+    let interval = if watch.is_leader {
+        POLL_INTERVAL
+    } else {
+        MIN_INTERVAL
+    };
+    measure_downtime(interval, find_leaders(&watch.lines, &leads), work)
 }
 
 /// Finds the members that lead. Each question starts a program in a member, so all are only asked while a leader is missing.
-fn leaders<'a>(
+fn find_leaders<'a>(
     lines: &'a [String],
     leads: &'a (dyn Fn(&str) -> bool + Sync),
 ) -> impl FnMut() -> Vec<&'a str> + Send + 'a {
-    let leading = move |asked: &[&'a str]| -> Vec<&'a str> {
-        let answers = each(asked, |line| leads(line).then_some(*line));
+    let leading = move |queries: &[&'a str]| -> Vec<&'a str> {
+        let answers = parallel_map(queries, |line| leads(line).then_some(*line));
         answers.into_iter().flatten().collect()
     };
     let all: Vec<&str> = lines.iter().map(String::as_str).collect();
@@ -85,7 +89,7 @@ fn leaders<'a>(
     }
 }
 
-fn during<'a, R>(
+fn measure_downtime<'a, R>(
     interval: Duration,
     mut leading: impl FnMut() -> Vec<&'a str> + Send,
     work: impl FnOnce() -> R,
@@ -96,29 +100,29 @@ fn during<'a, R>(
     let is_done = AtomicBool::new(false);
     thread::scope(|scope| {
         let watcher = scope.spawn(|| {
-            let (mut longest, mut late) = (Duration::ZERO, None);
+            let (mut longest, mut grace_start) = (Duration::ZERO, None);
             loop {
                 // Only a question that comes after the work sees all that it did.
                 let is_over = is_done.load(Ordering::Relaxed);
-                let asked = Instant::now();
+                let polled_at = Instant::now();
                 let now = leading();
-                let is_led = now.len() >= usual;
+                let has_leader = now.len() >= usual;
                 // A new leader means that there was a pause, even if no question fell into it.
-                if !is_led || now != before {
+                if !has_leader || now != before {
                     longest = longest.max(last.elapsed());
                 }
-                if is_led {
-                    last = asked;
+                if has_leader {
+                    last = polled_at;
                 }
                 before = now;
                 if is_over {
-                    let late = late.get_or_insert_with(Instant::now);
-                    if is_led || late.elapsed() > GRACE_PERIOD {
+                    let grace_start = grace_start.get_or_insert_with(Instant::now);
+                    if has_leader || grace_start.elapsed() > GRACE_PERIOD {
                         return longest;
                     }
                 }
                 // Hosts that answer slowly are busy, and each question starts a program in every member.
-                thread::park_timeout(interval.max(asked.elapsed() * 2));
+                thread::park_timeout(interval.max(polled_at.elapsed() * 2));
             }
         });
         let result = work();
@@ -138,13 +142,13 @@ mod tests {
     fn a_component_without_its_leader_is_noticed() {
         let leaders = AtomicUsize::new(2);
         let leading = || ["a", "b"][..leaders.load(Ordering::Relaxed)].to_vec();
-        let ((), pause) = during(OFTEN, leading, || {
+        let ((), pause) = measure_downtime(POLL_INTERVAL, leading, || {
             leaders.store(1, Ordering::Relaxed);
-            thread::sleep(OFTEN * 2);
+            thread::sleep(POLL_INTERVAL * 2);
             leaders.store(2, Ordering::Relaxed);
         });
-        assert!(pause >= OFTEN, "{pause:?}");
-        let ((), pause) = during(OFTEN, leading, || thread::sleep(OFTEN));
+        assert!(pause >= POLL_INTERVAL, "{pause:?}");
+        let ((), pause) = measure_downtime(POLL_INTERVAL, leading, || thread::sleep(POLL_INTERVAL));
         assert_eq!(pause, Duration::ZERO);
     }
 
@@ -152,22 +156,24 @@ mod tests {
     fn a_change_of_leader_between_two_questions_is_a_pause() {
         let leader = AtomicUsize::new(0);
         let leading = || vec![["a", "b"][leader.load(Ordering::Relaxed)]];
-        let ((), pause) = during(OFTEN, leading, || leader.store(1, Ordering::Relaxed));
+        let ((), pause) = measure_downtime(POLL_INTERVAL, leading, || {
+            leader.store(1, Ordering::Relaxed)
+        });
         assert_ne!(pause, Duration::ZERO);
     }
 
     #[test]
     fn followers_are_only_asked_while_a_leader_is_missing() {
-        let (leader, asked) = (AtomicUsize::new(0), AtomicUsize::new(0));
+        let (leader, queried) = (AtomicUsize::new(0), AtomicUsize::new(0));
         let leads = |line: &str| {
-            asked.fetch_add(1, Ordering::Relaxed);
+            queried.fetch_add(1, Ordering::Relaxed);
             line == leader.load(Ordering::Relaxed).to_string()
         };
         let lines = ["1", "2", "3"].map(str::to_owned);
-        let mut find = leaders(&lines, &leads);
+        let mut find = find_leaders(&lines, &leads);
         let seen = [1, 1, 2, 2, 0, 0, 3].map(|now| {
             leader.store(now, Ordering::Relaxed);
-            (find().len(), asked.swap(0, Ordering::Relaxed))
+            (find().len(), queried.swap(0, Ordering::Relaxed))
         });
         assert_eq!(
             seen,

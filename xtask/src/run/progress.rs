@@ -37,7 +37,7 @@ impl<'a> Progress<'a> {
     pub(crate) fn begin(&self, at: usize, step: &Step) {
         match self.terminal {
             Some(_) => self.update(at, step, ""),
-            None => eprint(&(self.line(&step.label()) + "\n")),
+            None => eprint(&(self.print_line(&step.label()) + "\n")),
         }
     }
 
@@ -48,8 +48,8 @@ impl<'a> Progress<'a> {
             .replace(char::is_control, " ");
         let (label, output) = (step.label(), output.trim());
         if self.terminal.is_some() {
-            let output = in_rows(output);
-            self.draw(at, Some(self.line(&format!("{label} … {output}"))));
+            let output = split_gate_rows(output);
+            self.draw(at, Some(self.print_line(&format!("{label} … {output}"))));
         } else {
             let separator = if output.is_empty() { "" } else { "; " };
             eprint(&format!("{:>18}still: {label}{separator}{output}\n", ""));
@@ -59,11 +59,11 @@ impl<'a> Progress<'a> {
     pub(crate) fn end(&self, at: usize, step: &Step, has_succeeded: bool) {
         self.draw(at, None);
         if has_succeeded && let Some(terminal) = &self.terminal {
-            terminal.print(&self.line(&step.action.title()));
+            terminal.print(&self.print_line(&step.action.title()));
         }
     }
 
-    fn line(&self, text: &str) -> String {
+    fn print_line(&self, text: &str) -> String {
         format!(
             "{:>5} s  {:>7}  {text}",
             self.start.elapsed().as_secs(),
@@ -80,7 +80,7 @@ impl<'a> Progress<'a> {
 }
 
 /// Moves what a gate expected and got into rows of their own.
-fn in_rows(output: &str) -> String {
+fn split_gate_rows(output: &str) -> String {
     match output.split_once("; expected: ") {
         Some((waiting, rest)) => {
             let rest = rest.replacen("; got: ", "\n    got: ", 1);
@@ -118,7 +118,7 @@ mod tests {
         let mut show = |at, line: Option<&str>| screen.set(at, line.map(str::to_owned));
         show(0, Some("a"));
         assert_eq!(show(1, Some("b")), "a\nb");
-        let gate = in_rows("a; expected: `ok`; got: no; never");
+        let gate = split_gate_rows("a; expected: `ok`; got: no; never");
         assert_eq!(
             show(0, Some(&gate)),
             "a\n    expected: `ok`\n    got: no; never\nb"

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 use crate::step::{Stage, Step};
 use crate::system::environment::PRELUDE;
@@ -14,9 +14,9 @@ pub(crate) fn script(command: &str, prelude: &str, stages: &[Stage]) -> String {
          # What `cargo xtask {command}` would do now. Run it in the folder that contains `generated`. It stops at the first failure,\n\
          # and may be repeated. Write it again if the hosts have changed since.\n\
          set -e\n\n{PRELUDE}{}{}\n{}\nset +e\n",
-        PROCESSES,
+        PROCESS_FUNCTIONS,
         include_str!("script.sh"),
-        prelude.replacen(PROCESSES, "", 1),
+        prelude.replacen(PROCESS_FUNCTIONS, "", 1),
     );
     for (at, stage) in (1..).zip(stages) {
         out.push('\n');
@@ -25,9 +25,9 @@ pub(crate) fn script(command: &str, prelude: &str, stages: &[Stage]) -> String {
         }
         let labels: Vec<String> = stage.steps.iter().map(Step::label).collect();
         let title = format!("{at}/{} {}", stages.len(), labels.join("; "));
-        let _ = writeln!(out, "echo {}", quoted(&[&title]));
-        let run = define(&mut out, "step", &stage.steps);
-        let undo = define(&mut out, "undo", &stage.undo);
+        let _ = writeln!(out, "echo {}", shell_line(&[&title]));
+        let run = define_step_functions(&mut out, "step", &stage.steps);
+        let undo = define_step_functions(&mut out, "undo", &stage.undo);
         let failed = match (stage.undo.is_empty(), stage.is_read_only()) {
             (true, _) => String::new(),
             (false, true) => format!("1) {undo}; exit 1 ;; "),
@@ -39,10 +39,10 @@ pub(crate) fn script(command: &str, prelude: &str, stages: &[Stage]) -> String {
 }
 
 /// These come first, because the lock in a prelude already needs the connections that they close.
-const PROCESSES: &str = include_str!("../system/remote/processes.sh");
+const PROCESS_FUNCTIONS: &str = include_str!("../system/remote/processes.sh");
 
 /// Writes a function for each step, and returns the command that runs them.
-fn define(out: &mut String, name: &str, steps: &[Step]) -> String {
+fn define_step_functions(out: &mut String, name: &str, steps: &[Step]) -> String {
     let mut call = "together".to_owned();
     for (at, step) in (1..).zip(steps).filter(|(_, step)| !step.lines.is_empty()) {
         let _ = writeln!(out, "{name}_{at}() {{ # {:?}", step.action.kind());

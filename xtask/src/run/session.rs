@@ -10,10 +10,10 @@ use camino::Utf8Path;
 use fs_err as fs;
 
 use super::Consent;
-use super::journal::{JournalFiles, Recorder};
+use super::journal::{JournalFiles, JournalRecorder};
 use super::lock::HostLock;
 use super::operation::{Operation, Phase, SimpleOperation};
-use super::pause::{Pauses, watching};
+use super::pause::{LeaderDowntime, watch_leaders};
 use super::script::script;
 use super::stage::{StepFailure, run_stage};
 use crate::planner::procedure::Abandonment;
@@ -22,7 +22,7 @@ use crate::step::{Stage, StepKind};
 use crate::system::interrupt;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
-use crate::system::terminal::{ERROR, HEADING, SUCCESS, count, eprint, is_agreed, print};
+use crate::system::terminal::{ERROR, HEADING, SUCCESS, confirm, eprint, pluralize, print};
 
 /// Takes the place of the shell: it gets a stage with the secrets of its phase, and returns the output.
 pub(crate) type Simulator<'a> = dyn Fn(&Stage, &[&str]) -> Result<String, StepFailure> + 'a;
@@ -34,11 +34,11 @@ pub(crate) struct Runner<'a> {
     /// What the operator is asked: `deploy shop?` Without a question, only `--plan` shows the steps.
     pub(crate) prompt: Option<String>,
     /// What is printed before the seconds at the end: `rolled out`.
-    pub(crate) done: Option<&'a str>,
+    pub(crate) success_message: Option<&'a str>,
     /// The cluster whose data it overwrites. The operator then has to type that name.
-    pub(crate) overwrites: Option<(&'a str, On)>,
+    pub(crate) overwritten_cluster: Option<(&'a str, On)>,
     /// Keeps the journal, if its phases have checkpoints.
-    pub(crate) recorder: Option<&'a Recorder<'a>>,
+    pub(crate) recorder: Option<&'a JournalRecorder<'a>>,
     /// For tests.
     pub(crate) simulator: Option<&'a Simulator<'a>>,
 }
@@ -49,8 +49,8 @@ impl<'a> Runner<'a> {
             lock,
             consent,
             prompt: None,
-            done: None,
-            overwrites: None,
+            success_message: None,
+            overwritten_cluster: None,
             recorder: None,
             simulator: None,
         }
@@ -75,27 +75,28 @@ impl<'a> Runner<'a> {
             runner: self,
             operation,
             start: Instant::now(),
-            pauses: Pauses::default(),
+            downtime: LeaderDowntime::default(),
             is_undone: false,
         };
         let numbered = Vec::from_iter(phases.iter().enumerate());
         for row in numbered.chunk_by(|one, next| one.1.needs_lock == next.1.needs_lock) {
             let mut work = || {
                 row.iter().try_for_each(|&(index, phase)| {
-                    let result = run.phase(index, phase);
-                    result.map_err(|failure| run.operation.advise(index, failure, run.is_undone))
+                    let result = run.run_phase(index, phase);
+                    result
+                        .map_err(|failure| run.operation.add_advice(index, failure, run.is_undone))
                 })
             };
             match row[0] {
                 (_, first) if !first.needs_lock || self.simulator.is_some() => work()?,
-                (0, _) => self.lock.during(work)?,
+                (0, _) => self.lock.with_lock(work)?,
                 // Other commands were free to run meanwhile.
-                _ => self.lock.renewed().during(work)?,
+                _ => self.lock.with_new_entry().with_lock(work)?,
             }
         }
         let (cluster, seconds) = (self.cluster(), run.start.elapsed().as_secs());
-        let pauses = run.pauses.text();
-        match self.done {
+        let pauses = run.downtime.text();
+        match self.success_message {
             Some(done) => print(&format!(
                 "{SUCCESS}{done}:{SUCCESS:#} {cluster} after {seconds} s\n{pauses}"
             ))?,
@@ -110,7 +111,7 @@ impl<'a> Runner<'a> {
         files: &JournalFiles<'_>,
         abandonment: &Abandonment<'_>,
     ) -> Result<(), Failure> {
-        self.lock.during(|| files.abandon(abandonment))
+        self.lock.with_lock(|| files.abandon(abandonment))
     }
 
     fn cluster(&self) -> &str {
@@ -118,14 +119,14 @@ impl<'a> Runner<'a> {
     }
 
     fn confirm(&self, phases: &[Phase], operation: &dyn Operation) -> Result<bool, Failure> {
-        if let Some(file) = self.consent.script() {
+        if let Some(file) = self.consent.script_path() {
             return self.write_script(file, &stages_of(phases)).map(|()| false);
         }
         if self.prompt.is_none() && self.consent.plan.is_none() {
             return Ok(true);
         }
         print(&preview(self.cluster(), phases, operation))?;
-        if let Some((name, on)) = self.overwrites
+        if let Some((name, on)) = self.overwritten_cluster
             && self.consent.plan.is_none()
             && !self.consent.yes
         {
@@ -144,7 +145,7 @@ impl<'a> Runner<'a> {
         print(&format!(
             "the next phase has an outage or a lasting step that was not shown\n{steps}"
         ))?;
-        if self.consent.yes || is_agreed("go on?").unwrap_or(false) {
+        if self.consent.yes || confirm("go on?").unwrap_or(false) {
             return Ok(());
         }
         Err(Failure::Machine(
@@ -158,7 +159,7 @@ impl<'a> Runner<'a> {
         fs::write(file, script(&command, &prelude, stages))?;
         let notes = stages.iter().flat_map(|stage| &stage.notes);
         let notes: String = notes.map(|note| format!("{note}\n")).collect();
-        let steps = count(stages.len(), "step");
+        let steps = pluralize(stages.len(), "step");
         print(&format!(
             "{notes}{SUCCESS}written:{SUCCESS:#} {file}, {steps}; nothing was changed\n"
         ))
@@ -170,18 +171,18 @@ struct Run<'a> {
     runner: &'a Runner<'a>,
     operation: &'a mut dyn Operation,
     start: Instant,
-    pauses: Pauses,
+    downtime: LeaderDowntime,
     is_undone: bool,
 }
 
 impl Run<'_> {
-    fn phase(&mut self, index: usize, phase: &Phase) -> Result<(), Failure> {
+    fn run_phase(&mut self, index: usize, phase: &Phase) -> Result<(), Failure> {
         let recorder = self.runner.recorder;
         if let Some(recorder) = recorder {
-            recorder.begin_phase(phase, self.operation.values())?;
+            recorder.begin_phase(phase, self.operation.journal_values())?;
         }
         let newer = self.operation.begin(index).or_else(|failure| {
-            recorder.map_or(Ok(()), |recorder| recorder.refused(phase))?;
+            recorder.map_or(Ok(()), |recorder| recorder.record_refusal(phase))?;
             Err(failure)
         })?;
         let plan = newer.as_ref().unwrap_or(&phase.plan);
@@ -194,21 +195,24 @@ impl Run<'_> {
             super::prediction::record(plan, at)?;
             let number = phase.number.clone();
             let number = number.unwrap_or_else(|| format!("{at}/{}", plan.stages().len()));
-            let stopped = match self.stage(phase, &number, stage, &secrets) {
+            let stopped = match self.run_stage(phase, &number, stage, &secrets) {
                 Ok(output) => {
-                    self.operation.succeeded(index, stage, &output)?;
+                    self.operation.on_stage_success(index, stage, &output)?;
                     continue;
                 }
                 Err(stopped) => stopped,
             };
             let failure = Failure::Machine(format!("stopped at step {number}, {}", stopped.reason));
-            if let Err(failure) = self.operation.failed(index, stage, &stopped, failure) {
-                let is_undecided = stage.is_read_only() && stopped.is_unknown;
+            if let Err(failure) = self
+                .operation
+                .on_stage_failure(index, stage, &stopped, failure)
+            {
+                let is_undecided = stage.is_read_only() && stopped.is_outcome_unknown;
                 if !stage.undo.is_empty() && !is_undecided && !interrupt::is_requested() {
                     self.undo(phase, stage, &secrets);
                 }
-                if let Some(recorder) = recorder.filter(|_| !stopped.is_unknown) {
-                    recorder.refused(phase)?;
+                if let Some(recorder) = recorder.filter(|_| !stopped.is_outcome_unknown) {
+                    recorder.record_refusal(phase)?;
                 }
                 return Err(failure);
             }
@@ -217,7 +221,7 @@ impl Run<'_> {
     }
 
     fn undo(&mut self, phase: &Phase, stage: &Stage, secrets: &[&str]) {
-        match self.stage(phase, "undo", &Stage::of(stage.undo.clone()), secrets) {
+        match self.run_stage(phase, "undo", &Stage::of(stage.undo.clone()), secrets) {
             Ok(_) => self.is_undone = true,
             Err(StepFailure { reason, .. }) => eprint(&format!(
                 "{ERROR}not undone:{ERROR:#} stopped at step undo, {reason}\n"
@@ -225,7 +229,7 @@ impl Run<'_> {
         }
     }
 
-    fn stage(
+    fn run_stage(
         &mut self,
         phase: &Phase,
         number: &str,
@@ -236,26 +240,26 @@ impl Run<'_> {
             return simulator(stage, secrets);
         }
         let shell = self.runner.lock.shell;
-        let shell = &shell.at(phase.folder.as_deref().unwrap_or(shell.folder));
-        let watch = stage.watch.as_ref();
-        let (result, pause) = watching(shell, watch, || {
+        let shell = &shell.in_folder(phase.folder.as_deref().unwrap_or(shell.folder));
+        let watch = stage.leader_watch.as_ref();
+        let (result, pause) = watch_leaders(shell, watch, || {
             run_stage(shell, self.start, number, stage, secrets)
         });
-        self.pauses.note(watch, pause);
+        self.downtime.record(watch, pause);
         result
     }
 }
 
 /// Whether a plan has no outage, removal or migration beyond those of the one that was shown.
 fn is_covered(checked_plan: &CheckedPlan, now: &CheckedPlan) -> bool {
-    let lasting = |plan: &CheckedPlan| {
+    let irreversible_steps = |plan: &CheckedPlan| {
         let steps = plan.stages().iter().flat_map(|stage| &stage.steps);
         let steps = steps
             .filter(|step| matches!(step.action.kind(), StepKind::Removal | StepKind::Migration));
         BTreeSet::from_iter(steps.map(|step| step.action.id()))
     };
     now.outages().is_subset(checked_plan.outages())
-        && lasting(now).is_subset(&lasting(checked_plan))
+        && irreversible_steps(now).is_subset(&irreversible_steps(checked_plan))
 }
 
 fn stages_of(phases: &[Phase]) -> Vec<Stage> {
@@ -278,7 +282,7 @@ pub(crate) fn preview(cluster: &str, phases: &[Phase], operation: &dyn Operation
 
 /// The steps, for whoever has to agree.
 pub(crate) fn listing(cluster: &str, stages: &[Stage]) -> String {
-    let steps = count(stages.len(), "step");
+    let steps = pluralize(stages.len(), "step");
     let mut out = format!("{HEADING}{cluster}{HEADING:#} needs {steps}\n");
     for (number, stage) in (1..).zip(stages) {
         out += &stage_listing(&number.to_string(), stage);
@@ -291,7 +295,11 @@ pub(crate) fn stage_listing(mut number: &str, stage: &Stage) -> String {
     for step in &stage.steps {
         out += &format!("{:>5}  {}\n", std::mem::take(&mut number), step.label());
     }
-    if let Some(watch) = stage.watch.as_ref().filter(|watch| watch.is_switchover()) {
+    if let Some(watch) = stage
+        .leader_watch
+        .as_ref()
+        .filter(|watch| watch.is_switchover())
+    {
         let component = &watch.component;
         out += &format!(
             "{:>9}switchover to another member: writes to {component} wait a few seconds\n",

@@ -12,28 +12,28 @@ use crate::backend::answer::is_unknown;
 use crate::backend::shell::Shell;
 use crate::step::{Action, Stage, Step};
 use crate::system::interrupt;
-use crate::system::remote::{each, last_line, process};
+use crate::system::remote::{last_line, parallel_map, process};
 use crate::system::terminal::{ERROR, WARNING, eprint};
 
 /// The time between two signs of life to an attached step.
-const HEARTBEAT: Duration = Duration::from_secs(10);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How much of the output of a failed step is shown: enough for all that `show_log` prints.
-const QUOTED_LINES: usize = 36;
+const MAX_QUOTED_LINES: usize = 36;
 
 /// Why a step has not succeeded.
 pub(crate) struct StepFailure {
     /// The line, and the end of what it printed.
     pub(crate) reason: String,
     /// Whether it got no answer, so that it may have had its effect or not.
-    pub(crate) is_unknown: bool,
+    pub(crate) is_outcome_unknown: bool,
 }
 
 impl From<std::io::Error> for StepFailure {
     fn from(error: std::io::Error) -> Self {
         Self {
             reason: format!("cannot run a shell: {error}"),
-            is_unknown: true,
+            is_outcome_unknown: true,
         }
     }
 }
@@ -54,15 +54,15 @@ pub(super) fn run_stage(
             Action::Declared(..) | Action::DeclaredRestart(..)
         )
     {
-        return shell.hear(start, number, step);
+        return shell.capture_step(start, number, step);
     }
     let progress = Progress::new(start, number);
     let steps = Vec::from_iter(stage.steps.iter().enumerate());
     for (at, step) in &steps {
         progress.begin(*at, step);
     }
-    let results = each(&steps, |&(at, step)| {
-        let result = shell.run(at, step, secrets, &progress, QUOTED_LINES);
+    let results = parallel_map(&steps, |&(at, step)| {
+        let result = shell.run_step(at, step, secrets, &progress, MAX_QUOTED_LINES);
         progress.end(at, step, result.is_ok());
         result.map_err(|stopped| (step.label(), stopped))
     });
@@ -83,7 +83,7 @@ pub(super) fn run_stage(
     let failures: Vec<_> = results.into_iter().filter_map(Result::err).collect();
     for (label, stopped) in failures
         .iter()
-        .filter(|(_, own)| !(own.is_unknown && interrupt::is_requested()))
+        .filter(|(_, own)| !(own.is_outcome_unknown && interrupt::is_requested()))
     {
         let why = stopped.reason.trim_end().replace('\n', "\n  ");
         eprint(&format!("{ERROR}failed:{ERROR:#} {label}\n  {why}\n"));
@@ -93,25 +93,31 @@ pub(super) fn run_stage(
         return Ok(printed);
     };
     let last = last_line(&first.reason).unwrap_or("it printed nothing");
-    let is_unknown = failures.iter().all(|(_, own)| own.is_unknown);
+    let is_outcome_unknown = failures.iter().all(|(_, own)| own.is_outcome_unknown);
     Err(StepFailure {
         reason: format!("{label}: {last}"),
-        is_unknown,
+        is_outcome_unknown,
     })
 }
 
 impl Shell<'_> {
     /// Does one step whose output is meant for the operator, and returns that.
-    fn hear(&self, start: Instant, number: &str, step: &Step) -> Result<String, StepFailure> {
+    fn capture_step(
+        &self,
+        start: Instant,
+        number: &str,
+        step: &Step,
+    ) -> Result<String, StepFailure> {
         let progress = Progress::new(start, number);
         progress.begin(0, step);
-        let result = self.run(0, step, &[], &progress, usize::MAX);
+        let result = self.run_step(0, step, &[], &progress, usize::MAX);
         progress.end(0, step, result.is_ok());
         result.map_err(|stopped| {
             let mut lines = step.lines.iter();
-            let said = lines.find_map(|line| stopped.reason.strip_prefix(&echo(line)));
-            let reason = said
-                .filter(|said| !said.trim().is_empty())
+            let message =
+                lines.find_map(|line| stopped.reason.strip_prefix(&format_failed_line(line)));
+            let reason = message
+                .filter(|message| !message.trim().is_empty())
                 .unwrap_or(&stopped.reason)
                 .to_owned();
             StepFailure { reason, ..stopped }
@@ -119,28 +125,28 @@ impl Shell<'_> {
     }
 
     /// Runs the lines of a step, which is at this place in its stage, and returns what they have printed.
-    fn run(
+    fn run_step(
         &self,
-        place: usize,
+        position: usize,
         step: &Step,
         secrets: &[&str],
         progress: &Progress<'_>,
         quoted_lines: usize,
     ) -> Result<String, StepFailure> {
-        let mut said = String::new();
+        let mut message = String::new();
         let (start, mut told) = (Instant::now(), Instant::now());
         for (at, line) in (1..).zip(&step.lines) {
             if interrupt::is_requested() {
                 return Err(StepFailure {
                     reason: "interrupted".to_owned(),
-                    is_unknown: true,
+                    is_outcome_unknown: true,
                 });
             }
             // A file takes what it prints, since a full pipe would stop it.
             let printed = tempfile::tempfile()?;
             let last = |count| {
                 let values = secrets.iter();
-                last(&printed, count)
+                read_tail(&printed, count)
                     .map(|text| values.fold(text, |text, value| text.replace(value, "<secret>")))
             };
             let reads = matches!(step.action, Action::TellSecrets(..)) && at == step.lines.len();
@@ -155,34 +161,34 @@ impl Shell<'_> {
                 .spawn()?;
             // It closes however this process ends.
             let mut lifeline = child.stdin.take_if(|_| step.is_attached);
-            let mut last_beat = None::<Instant>;
-            let mut beat = || {
+            let mut last_heartbeat = None::<Instant>;
+            let mut heartbeat = || {
                 if let Some(input) = &mut lifeline
-                    && last_beat.is_none_or(|last| last.elapsed() > HEARTBEAT)
+                    && last_heartbeat.is_none_or(|last| last.elapsed() > HEARTBEAT_INTERVAL)
                 {
-                    let text = last_beat.map_or("lifeline\n", |_| "\n");
+                    let text = last_heartbeat.map_or("lifeline\n", |_| "\n");
                     let _ = input.write_all(text.as_bytes());
-                    last_beat = Some(Instant::now());
+                    last_heartbeat = Some(Instant::now());
                 }
             };
-            beat();
+            heartbeat();
             if let Some(mut input) = child.stdin.take() {
                 // A command that does not read its input may have ended before.
                 let _ = input.write_all((secrets.join("\n") + "\n").as_bytes());
             }
-            let left = step.deadline.saturating_sub(start.elapsed());
-            let status = process::wait(&mut child, left, || {
-                beat();
+            let remaining = step.deadline.saturating_sub(start.elapsed());
+            let status = process::wait(&mut child, remaining, || {
+                heartbeat();
                 if told.elapsed() > progress.interval() {
                     told = Instant::now();
-                    progress.update(place, step, &last(1).unwrap_or_default());
+                    progress.update(position, step, &last(1).unwrap_or_default());
                 }
                 !interrupt::is_requested()
             })?;
             let code = status.and_then(|status| status.code());
             let ending = match code {
                 Some(0) => {
-                    said += &(last(usize::MAX)? + "\n");
+                    message += &(last(usize::MAX)? + "\n");
                     continue;
                 }
                 _ if interrupt::is_requested() && step.is_attached => "interrupted".to_owned(),
@@ -197,16 +203,20 @@ impl Shell<'_> {
                 Some(_) | None => String::new(),
             };
             return Err(StepFailure {
-                reason: format!("{}{}\n{ending}", echo(line), last(quoted_lines)?),
-                is_unknown: is_unknown(code),
+                reason: format!(
+                    "{}{}\n{ending}",
+                    format_failed_line(line),
+                    last(quoted_lines)?
+                ),
+                is_outcome_unknown: is_unknown(code),
             });
         }
-        Ok(said)
+        Ok(message)
     }
 }
 
 /// The line of a step that has failed. Nobody can read a long one for its nested quotes; `--plan FILE` has all of it.
-fn echo(line: &str) -> String {
+fn format_failed_line(line: &str) -> String {
     match line.find(['\'', '"']).filter(|_| line.len() > 200) {
         Some(quote) => format!("$ {}…\n", &line[..quote]),
         None => format!("$ {line}\n"),
@@ -214,7 +224,7 @@ fn echo(line: &str) -> String {
 }
 
 /// The last lines of a file to which others write. Reading moves nobody's place in it.
-fn last(file: &File, count: usize) -> std::io::Result<String> {
+fn read_tail(file: &File, count: usize) -> std::io::Result<String> {
     let mut bytes = vec![0; usize::try_from(file.metadata()?.len()).unwrap_or(0)];
     let read = file.read_at(&mut bytes, 0)?;
     let text = String::from_utf8_lossy(&bytes[..read]).into_owned();
@@ -283,7 +293,7 @@ mod tests {
     fn it_stops_at_the_first_failure_and_says_what_failed() {
         let folder = tempfile::tempdir().unwrap();
         let folder = Utf8Path::from_path(folder.path()).unwrap();
-        let Err(Failure::Machine(why)) = shell(folder).all(&stages()) else {
+        let Err(Failure::Machine(why)) = shell(folder).run_stages(&stages()) else {
             panic!("it has to fail");
         };
         assert!(
@@ -295,7 +305,7 @@ mod tests {
         );
         check(folder, "ab");
         std::fs::write(folder.join("fixed"), "").unwrap();
-        shell(folder).all(&stages()).unwrap();
+        shell(folder).run_stages(&stages()).unwrap();
         check(folder, "ababcd");
     }
 
@@ -313,7 +323,7 @@ mod tests {
         shell.prelude += "docker() { [ $1 = logs ] && tail -n $3 log; }\n";
         let line = format!("serves 0 shop '' web-1 answer 'false {}'", "x".repeat(200));
         let progress = Progress::new(Instant::now(), "1/1");
-        let stopped = shell.run(0, &step("a", &[&line]), &[], &progress, QUOTED_LINES);
+        let stopped = shell.run_step(0, &step("a", &[&line]), &[], &progress, MAX_QUOTED_LINES);
         let why = stopped.err().unwrap().reason;
         assert!(
             why.contains("web-1:\nKeyError: MAIL") && !why.contains("xx"),
@@ -332,8 +342,8 @@ mod tests {
             let folder = tempfile::tempdir().unwrap();
             let shell = shell(Utf8Path::from_path(folder.path()).unwrap());
             assert!(match is_script {
-                true => shell.ask(&script("shop", FUNCTIONS, &stages)).is_err(),
-                false => shell.all(&stages).is_err(),
+                true => shell.query(&script("shop", FUNCTIONS, &stages)).is_err(),
+                false => shell.run_stages(&stages).is_err(),
             });
             check(shell.folder, "aby");
         }
@@ -375,8 +385,8 @@ mod tests {
                 shell.prelude += "sleep() { :; }\n";
                 std::fs::write(shell.folder.join("done"), "").unwrap();
                 let has_passed = match is_script {
-                    true => shell.ask(&script("shop", "", &stages)).is_ok(),
-                    false => shell.all(&stages).is_ok(),
+                    true => shell.query(&script("shop", "", &stages)).is_ok(),
+                    false => shell.run_stages(&stages).is_ok(),
                 };
                 assert_eq!(has_passed, expected.ends_with('b'), "{line}");
                 check(shell.folder, expected);

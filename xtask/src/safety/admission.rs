@@ -9,7 +9,7 @@ use lurus_spec::targets::compose::ComposeFile;
 use lurus_spec::targets::hosts::holds::Hold;
 
 use super::hosts::{self, problems};
-use super::{Refusal, Risk, Waivers, exposure, may_deploy, members};
+use super::{Refusal, Risk, Waivers, deploy_refusals, exposure, members};
 use crate::backend::runtime::States;
 use crate::observe::departures::Departures;
 use crate::observe::facts::HostFacts;
@@ -29,7 +29,7 @@ pub(crate) struct Admission<'a> {
     pub(crate) waivers: Waivers,
     pub(crate) starts_empty: bool,
     /// The stores whose member lists are known, each with the members that join it.
-    pub(crate) lists: BTreeMap<&'a Name, Vec<&'a Member>>,
+    pub(crate) member_lists: BTreeMap<&'a Name, Vec<&'a Member>>,
     /// The new Compose file of each host that has a broken member.
     pub(crate) compose: BTreeMap<String, ComposeFile>,
 }
@@ -76,19 +76,21 @@ pub(crate) fn ensure_reachable<'h>(
 }
 
 /// The state of each member, unless Docker or Kubernetes has not answered.
-pub(crate) fn ensure_known(states: &Result<States, Vec<String>>) -> Result<&States, Failure> {
+pub(crate) fn ensure_states_known(
+    states: &Result<States, Vec<String>>,
+) -> Result<&States, Failure> {
     let states = states.as_ref();
     states.map_err(|unreachable| Failure::Machine(unreachable.join("\n")))
 }
 
 /// Refuses steps that only a person can take. Returns the notes on those that are waived.
-pub(crate) fn manual_steps<'s>(
+pub(crate) fn check_manual_steps<'s>(
     waivers: Waivers,
     steps: impl Iterator<Item = &'s String>,
 ) -> Result<Vec<String>, Failure> {
     let advice = "the runbook has it; add `--anyway` for all others";
     let facts = steps.map(|step| format!("this step is manual: {step}"));
-    waivers.decide(facts.map(|fact| Refusal::new(Risk::ManualStep, fact, advice)))
+    waivers.ensure_waived(facts.map(|fact| Refusal::new(Risk::ManualStep, fact, advice)))
 }
 
 pub(crate) fn ensure_same_addresses(plan: &Plan, readdressed: &[String]) -> Result<(), Failure> {
@@ -117,25 +119,30 @@ impl Admission<'_> {
         if !observed.has_survivors() {
             refuse(self.former_host_problems(observed))?;
         }
-        let mut waivable = exposure::missing(self.plan, &observed.hosts);
+        let mut waivable = exposure::missing_addresses(self.plan, &observed.hosts);
         waivable.extend(members::mixed_architectures(self.plan, observed));
         self.check_hosts(observed, waivable)
     }
 
     /// It comes first: members that a hold keeps stopped would pass for a lost quorum, whose recovery discards them.
     pub(crate) fn ensure_no_holds(&self, on: On, observed: &Observed) -> Result<(), Failure> {
-        let held = may_deploy(self.plan, on, observed);
-        self.waivers.decide(held).map(drop)
+        let hold_refusals = deploy_refusals(self.plan, on, observed);
+        self.waivers.ensure_waived(hold_refusals).map(drop)
     }
 
     /// Refuses members that cannot join or move. `--anyway` would lose data.
     pub(crate) fn check_members(&self, observed: &Observed) -> Result<(), Failure> {
-        let (plan, known) = (self.plan, Vec::from_iter(self.lists.keys().copied()));
+        let (plan, known) = (self.plan, Vec::from_iter(self.member_lists.keys().copied()));
         let departures = Departures::of(plan, self.record, observed);
         refuse(self.lost_stores(observed, &departures))?;
-        refuse(members::without_list(plan, observed, &departures, &known))?;
-        refuse(members::without_quorum(plan, observed, &departures))?;
-        refuse(members::immovable(
+        refuse(members::unknown_list_refusals(
+            plan,
+            observed,
+            &departures,
+            &known,
+        ))?;
+        refuse(members::quorum_refusals(plan, observed, &departures))?;
+        refuse(members::move_refusals(
             plan,
             observed,
             &departures,
@@ -154,7 +161,7 @@ impl Admission<'_> {
                 self.secrets
                     .0
                     .values()
-                    .flat_map(|here| here.differing(facts)),
+                    .flat_map(|here| here.differing_variables(facts)),
             );
             if !others.is_empty() {
                 found.push(format!(
@@ -163,7 +170,7 @@ impl Admission<'_> {
                     Vec::from_iter(others).join(", ")
                 ));
             }
-            if facts.marks.contains(Hold::Restore.mark()) || facts.lock_holder().is_some() {
+            if facts.marks.contains(Hold::Restore.marker_name()) || facts.lock_holder().is_some() {
                 found.push(format!(
                     "another command on {name} is unfinished: revert the move, \
                      and see `cargo xtask status {cluster} --on hosts`"
@@ -212,7 +219,7 @@ impl Admission<'_> {
                  `cargo xtask rollout {cluster} --unlock` removes the lock"
             )
         }));
-        let waived = self.waivers.sort_out(waivable, &mut found);
+        let waived = self.waivers.partition_refusals(waivable, &mut found);
         refuse(found).map(|()| waived)
     }
 
@@ -224,8 +231,8 @@ impl Admission<'_> {
         facts: &HostFacts,
         new: &ComposeFile,
     ) -> Vec<Refusal> {
-        let renewed = self.secrets.renewed(self.plan, &observed.hosts);
-        let joining = self.lists.values().flatten();
+        let renewed = self.secrets.affected_members(self.plan, &observed.hosts);
+        let joining = self.member_lists.values().flatten();
         // A survivor may be unable to serve before it has peers again.
         let groups = self.plan.workloads.iter();
         let outnumbered = groups.filter(|group| members::is_outnumbered(observed, group));
@@ -234,9 +241,9 @@ impl Admission<'_> {
             .chain(outnumbered.flat_map(|group| &group.members));
         let joining = BTreeSet::from_iter(joining.map(|one| one.name.as_str()));
         let is_gone = |name: &str| {
-            !new.services.contains_key(name) && facts.before.services.contains_key(name)
+            !new.services.contains_key(name) && facts.running_services.services.contains_key(name)
         };
-        let mut broken = hosts::broken(self.plan, host, facts, new, |name| {
+        let mut broken = hosts::broken_members(self.plan, host, facts, new, |name| {
             renewed.contains_key(name)
         });
         broken.retain(|(name, _)| !joining.contains(name.as_str()) && !is_gone(name));

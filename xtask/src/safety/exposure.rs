@@ -10,7 +10,7 @@ use crate::observe::facts::HostFacts;
 use crate::safety::{Refusal, Risk};
 
 /// The addresses on which an edge would listen, and that its host lacks.
-pub(crate) fn missing(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<Refusal> {
+pub(crate) fn missing_addresses(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<Refusal> {
     let mut found = Vec::new();
     for entrance in edge_instances(plan) {
         let host = &entrance.member.host;
@@ -22,7 +22,7 @@ pub(crate) fn missing(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<R
         };
         for public in plan.inventory.public_addresses(host) {
             let (ip, key) = (public.ip, public.key());
-            if public.is_translated || real.contains(&ip) {
+            if public.is_nat || real.contains(&ip) {
                 continue;
             }
             let fix = match real
@@ -46,7 +46,7 @@ pub(crate) fn missing(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<R
 }
 
 /// The edges for everybody that do not listen on the public address of their host.
-pub(crate) fn unserved(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<String> {
+pub(crate) fn unserved_edges(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<String> {
     let open = edge_instances(plan)
         .into_iter()
         .filter(|entrance| entrance.is_open);
@@ -54,8 +54,8 @@ pub(crate) fn unserved(plan: &Plan, hosts: &BTreeMap<String, HostFacts>) -> Vec<
         let host = &entrance.member.host;
         let real = &hosts.get(host.as_str())?.exposure.addresses;
         let named = plan.inventory.public_addresses(host).into_iter();
-        let named = named.filter(|one| !(one.is_translated && real.contains(&one.ip))).map(|one| one.ip);
-        let inside = plan.floating.iter().map(|floating| floating.ip).chain([entrance.member.address]);
+        let named = named.filter(|one| !(one.is_nat && real.contains(&one.ip))).map(|one| one.ip);
+        let inside = plan.floating_ips.iter().map(|floating| floating.ip).chain([entrance.member.address]);
         let served = Vec::from_iter(named.chain(inside.map(|ip| ip.addr().into())).filter(|ip| is_public(*ip)));
         // IPv4 sorts first. Nearly every server has IPv6 too, and a site need not use it.
         let ip = real.iter().filter(|ip| is_public(**ip)).min()?;
@@ -103,11 +103,11 @@ mod tests {
             ..HostFacts::default()
         };
         let hosts = [("node-1".to_owned(), facts)].into();
-        let missing = missing(&plan, &hosts)
+        let missing = missing_addresses(&plan, &hosts)
             .iter()
             .map(Refusal::to_string)
             .collect();
-        [missing, unserved(&plan, &hosts)].concat().join("\n")
+        [missing, unserved_edges(&plan, &hosts)].concat().join("\n")
     }
 
     #[test]

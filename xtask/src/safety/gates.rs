@@ -14,16 +14,16 @@ use crate::backend::checks::{CheckTiming, health_check};
 use crate::backend::host::wait_until_empty;
 use crate::observe::alerts::Alerts;
 use crate::observe::skipped_hosts::can_be_checked;
-use crate::step::{Action, EffectKind, Reason, Stage, Step};
+use crate::step::{Action, EffectKind, RestartReason, Stage, Step};
 use crate::system::target::On;
 
 /// The stage that waits until a component is healthy, for a planner. The checker drops it if there is nothing to ask.
-pub(crate) fn healthy(component: &Name) -> Stage {
+pub(crate) fn health_gate(component: &Name) -> Stage {
     Stage::single_step(Action::Healthy(component.to_string()), Vec::new())
 }
 
 /// The same for the whole cluster.
-pub(crate) fn all_healthy() -> Stage {
+pub(crate) fn cluster_health_gate() -> Stage {
     Stage::single_step(Action::AllHealthy, Vec::new())
 }
 
@@ -60,23 +60,23 @@ impl<'a> Gates<'a> {
     }
 
     /// The check before the first host is taken out. It cannot pass if that one is out already.
-    pub(super) fn first(&self, state: &State, notes: &mut Vec<String>) -> Option<Stage> {
+    pub(super) fn initial_check(&self, state: &State, notes: &mut Vec<String>) -> Option<Stage> {
         notes.extend(self.waived.iter().map(|(_, note)| note.clone()));
-        let taken = self.rules.drained_hosts();
-        let is_out = |host: &&str| state.holds.out_of_service.contains_key(*host);
-        if taken.is_empty() || taken.iter().any(is_out) {
+        let drained_hosts = self.rules.drained_hosts();
+        let is_out_of_service = |host: &&str| state.holds.out_of_service.contains_key(*host);
+        if drained_hosts.is_empty() || drained_hosts.iter().any(is_out_of_service) {
             return None;
         }
         let fact = "nothing is checked before the first host";
-        if let Some(note) = self.waivers.note(Risk::SkippedCheck, fact) {
+        if let Some(note) = self.waivers.waiver_note(Risk::SkippedCheck, fact) {
             notes.push(note);
             return None;
         }
-        Some(Stage::of(vec![self.all(state)]))
+        Some(Stage::of(vec![self.cluster_check_step(state)]))
     }
 
     /// The check that has to pass before a stage stops these members. A waiver goes into its `notes`.
-    pub(super) fn before(
+    pub(super) fn check_before_stop(
         &self,
         state: &State,
         stops: &[Interruption<'a>],
@@ -85,7 +85,7 @@ impl<'a> Gates<'a> {
         let (plan, first) = (self.rules.plan, stops.first()?);
         let component = &first.group.component;
         let name = component.as_str();
-        let is_requested = first.reason == Reason::Requested;
+        let is_requested = first.reason == RestartReason::Requested;
         let is_recovering = self.recovering.contains(component)
             // The check of a single member may need its clients to have a new secret, too.
             || state.restarted.contains(name) && first.group.members.len() > 1;
@@ -94,10 +94,10 @@ impl<'a> Gates<'a> {
             peers.next().is_some()
         };
         let is_due = is_recovering || is_requested || stops.iter().any(has_peers);
-        if !is_due || self.passed.contains(component) || state.forming.contains(name) {
+        if !is_due || self.passed.contains(component) || state.forming_components.contains(name) {
             return None;
         }
-        let mut lines = self.check(state, component, false);
+        let mut lines = self.check_commands(state, component, false);
         // The check of the monitoring is about the others, so it passes only once they have all changed.
         if plan
             .order
@@ -105,7 +105,10 @@ impl<'a> Gates<'a> {
             .any(|start_step| start_step.watches && start_step.component == *component)
             && !is_requested
         {
-            let is_rotation = matches!(first.reason, Reason::Secrets | Reason::Certificates);
+            let is_rotation = matches!(
+                first.reason,
+                RestartReason::Secrets | RestartReason::Certificates
+            );
             if !is_recovering || self.rules.on == On::Hosts && !is_rotation {
                 return None;
             }
@@ -115,16 +118,16 @@ impl<'a> Gates<'a> {
             if lines.is_empty() && !is_requested {
                 return None;
             }
-            if let Some(note) = self.waiver_of_first(state, stops) {
+            if let Some(note) = self.first_stop_waiver(state, stops) {
                 notes.extend((!lines.is_empty()).then_some(note));
                 return None;
             }
         }
-        Some(Stage::of(vec![self.step(state, component, lines)]))
+        Some(Stage::of(vec![self.check_step(state, component, lines)]))
     }
 
     /// Why the first stop does not wait for a check, which may fail until this very plan has run.
-    fn waiver_of_first(&self, state: &State, stops: &[Interruption<'a>]) -> Option<String> {
+    fn first_stop_waiver(&self, state: &State, stops: &[Interruption<'a>]) -> Option<String> {
         let component = &stops[0].group.component;
         let skipped = format!("{component} is not checked before its first restart");
         let is_cause = |name: &&str| {
@@ -132,7 +135,7 @@ impl<'a> Gates<'a> {
                 one.member.member == *name
                     && (state.problems.contains_key(*name) || self.rules.is_repair(state, one))
             };
-            state.suspects.contains(*name)
+            state.suspect_members.contains(*name)
                 || state.missing.contains(*name)
                 || stops.iter().any(is_stuck)
         };
@@ -143,35 +146,43 @@ impl<'a> Gates<'a> {
             .find(is_cause)
         {
             let fact = format!("{skipped}, because {cause} may need it");
-            return Waivers::from(Exception::Repair).note(Risk::SkippedCheck, &fact);
+            return Waivers::from(Exception::Repair).waiver_note(Risk::SkippedCheck, &fact);
         }
         // The waiver that lets it stop beside an unhealthy peer would be of no use before a check that counts that peer.
-        let mut refusals = stops.iter().flat_map(|one| self.rules.may_stop(state, one));
+        let mut refusals = stops
+            .iter()
+            .flat_map(|one| self.rules.stop_refusals(state, one));
         let risk = refusals.next().map_or(Risk::SkippedCheck, |one| one.risk);
-        self.waivers.note(risk, &skipped)
+        self.waivers.waiver_note(risk, &skipped)
     }
 
     /// Gives the checks in the stage with this index their commands.
-    pub(super) fn fill(&self, state: &State, at: usize, stage: &mut Stage) {
+    pub(super) fn fill_checks(&self, state: &State, at: usize, stage: &mut Stage) {
         for step in stage.steps.iter_mut().filter(|step| step.lines.is_empty()) {
-            if let Some(component) = self.checked_by(&step.action) {
+            if let Some(component) = self.checked_component(&step.action) {
                 let later = self.rules.stages[at + 1..].iter();
                 let mut later = later.flat_map(|stage| &stage.steps);
                 let is_last = later.all(|other| other.action != step.action);
-                *step = self.step(state, component, self.check(state, component, is_last));
+                *step = self.check_step(
+                    state,
+                    component,
+                    self.check_commands(state, component, is_last),
+                );
             } else if step.action == Action::AllHealthy {
-                *step = self.all(state);
+                *step = self.cluster_check_step(state);
             }
         }
-        stage.steps.retain(|step| !step.is_blank_check());
+        stage.steps.retain(|step| !step.is_placeholder_check());
     }
 
     /// Notes that a stage has run.
-    pub(super) fn pass(&mut self, state: &mut State, stage: &Stage) {
+    pub(super) fn record_stage(&mut self, state: &mut State, stage: &Stage) {
         for step in &stage.steps {
-            self.passed.extend(self.checked_by(&step.action));
-            state.is_untouched &=
-                !matches!(step.action, Action::Restart(_, Reason::Replacement, _));
+            self.passed.extend(self.checked_component(&step.action));
+            state.is_untouched &= !matches!(
+                step.action,
+                Action::Restart(_, RestartReason::Replacement, _)
+            );
             for effect in step.action.effects() {
                 let Some(group) = self.rules.group(&effect.group) else {
                     continue;
@@ -180,9 +191,9 @@ impl<'a> Gates<'a> {
                 if effect.kind != EffectKind::Start {
                     continue;
                 }
-                state.problems.remove(&effect.to.member);
-                state.suspects.remove(&effect.to.member);
-                state.missing.remove(&effect.to.member);
+                state.problems.remove(&effect.instance.member);
+                state.suspect_members.remove(&effect.instance.member);
+                state.missing.remove(&effect.instance.member);
                 // No other replica may stop while one is still cloning or catching up.
                 let group_state = state.groups.get(&effect.group);
                 let is_replica = group_state.is_some_and(|group_state| {
@@ -195,12 +206,14 @@ impl<'a> Gates<'a> {
         }
         for one in self.rules.interruptions(stage) {
             self.recovering.insert(&one.group.component);
-            state.forming.remove(one.group.component.as_str());
+            state
+                .forming_components
+                .remove(one.group.component.as_str());
             state.is_untouched = false;
         }
     }
 
-    fn checked_by(&self, action: &Action) -> Option<&'a Name> {
+    fn checked_component(&self, action: &Action) -> Option<&'a Name> {
         let Action::Healthy(name) = action else {
             return None;
         };
@@ -214,38 +227,42 @@ impl<'a> Gates<'a> {
     }
 
     /// The lines of a component's own check; none if it is waived, or cannot pass. At the last one, nothing is pending any more.
-    fn check(&self, state: &State, component: &Name, is_last: bool) -> Vec<String> {
+    fn check_commands(&self, state: &State, component: &Name, is_last: bool) -> Vec<String> {
         let Rules { plan, on, .. } = *self.rules;
         let members = plan
             .members()
             .filter(|(group, _)| group.component == *component);
         let hosts = members.map(|(_, member)| member.host.to_string());
-        let mut absent = Vec::from_iter(hosts.filter(|host| state.absence(on, host).is_some()));
+        let mut absent =
+            Vec::from_iter(hosts.filter(|host| state.absence_reason(on, host).is_some()));
         absent.extend(state.skipped_hosts.iter().cloned());
         let name = component.as_str();
         let is_waived = self.waived.iter().any(|(members, _)| *members == component);
-        if is_waived || state.failing.contains(name) || !can_be_checked(plan, &absent, component) {
+        if is_waived
+            || state.failing_components.contains(name)
+            || !can_be_checked(plan, &absent, component)
+        {
             return Vec::new();
         }
         let configure = Action::Configure(name.to_owned());
         let mut steps = self.rules.stages.iter().flat_map(|stage| &stage.steps);
-        let is_unsettled = state.unsettled.contains(name)
+        let is_unsettled = state.with_pending_settings.contains(name)
             || steps.any(|step| step.action == configure && !step.is_empty());
         let when = CheckTiming {
-            older_members: !is_last && state.older.contains(name),
-            settings_pending: state.leaves_settings || !is_last && is_unsettled,
+            older_members: !is_last && state.with_older_image.contains(name),
+            settings_pending: state.skips_settings || !is_last && is_unsettled,
         };
         health_check(on.target(), plan, component, when)
     }
 
     /// It also fails at a new critical alert.
-    fn step(&self, state: &State, component: &Name, mut lines: Vec<String>) -> Step {
+    fn check_step(&self, state: &State, component: &Name, mut lines: Vec<String>) -> Step {
         let alerts = state.alerts.as_ref().filter(|_| !state.is_untouched);
         lines.extend(alerts.map(Alerts::no_new_alerts));
         Step::new(Action::Healthy(component.to_string()), lines)
     }
 
-    fn all(&self, state: &State) -> Step {
+    fn cluster_check_step(&self, state: &State) -> Step {
         let Rules { plan, on, .. } = *self.rules;
         let start_steps = plan.order.iter();
         let checks = start_steps.flat_map(|start_step| {
@@ -272,7 +289,7 @@ fn waiver_of_restart(
     component: &Name,
 ) -> Option<String> {
     let requested = rules.actions().filter_map(|action| {
-        let Action::Restart(members, Reason::Requested, _) = action else {
+        let Action::Restart(members, RestartReason::Requested, _) = action else {
             return None;
         };
         Some(members)
@@ -283,12 +300,16 @@ fn waiver_of_restart(
     let groups = Vec::from_iter(groups.filter(|group| group.component == *component));
     groups.first()?;
     let skipped = format!("{component} is not checked");
-    waivers.note(Risk::SkippedCheck, &skipped).or_else(|| {
-        let members = rules.plan.members();
-        let mut component_members = members.filter(|(group, _)| group.component == *component);
-        let problem = component_members.find_map(|(_, one)| state.problems.get(one.name.as_str()));
-        let problem = problem.filter(|_| groups.iter().all(|group| group.volumes.is_empty()))?;
-        let fact = format!("{skipped}, because {problem}");
-        Waivers::from(Exception::Repair).note(Risk::SkippedCheck, &fact)
-    })
+    waivers
+        .waiver_note(Risk::SkippedCheck, &skipped)
+        .or_else(|| {
+            let members = rules.plan.members();
+            let mut component_members = members.filter(|(group, _)| group.component == *component);
+            let problem =
+                component_members.find_map(|(_, one)| state.problems.get(one.name.as_str()));
+            let problem =
+                problem.filter(|_| groups.iter().all(|group| group.volumes.is_empty()))?;
+            let fact = format!("{skipped}, because {problem}");
+            Waivers::from(Exception::Repair).waiver_note(Risk::SkippedCheck, &fact)
+        })
 }

@@ -20,17 +20,17 @@ const MIN_FREE_MIB: u64 = 2048;
 /// What speaks against a change of this host. `others` are the secrets of which it has unknown values.
 pub(crate) fn problems(plan: &Plan, host: &str, facts: &HostFacts, others: &[&str]) -> Vec<String> {
     // Nothing else is known of such a host.
-    if !facts.sudo.is_empty() {
+    if !facts.sudo_error.is_empty() {
         return vec![format!(
             "{host} does not let this user be root without a password: {}; as root there, install sudo and write `USER ALL=(ALL) NOPASSWD: ALL` into /etc/sudoers.d/USER, or set `ssh_user = \"root\"` under [hosts.{host}] in spec/; `ssh {host} sudo -n true` tests it",
-            facts.sudo
+            facts.sudo_error
         )];
     }
     let mut problems = Vec::new();
     let described = plan.inventory.hosts().iter();
     let mut described = described.filter(|described| described.name.as_str() == host);
     let described = described.next();
-    problems.extend(described.and_then(|host| lockout(plan, host, facts)));
+    problems.extend(described.and_then(|host| firewall_lockout(plan, host, facts)));
     let planned = described.into_iter().flat_map(|host| &host.addresses);
     let planned: Vec<String> = planned.map(|address| address.ip.to_string()).collect();
     if !planned
@@ -104,9 +104,9 @@ pub(crate) fn architecture_mismatch(
 }
 
 /// Why the described firewall would not let in the connection by which this machine has come.
-fn lockout(plan: &Plan, host: &Host, facts: &HostFacts) -> Option<String> {
+fn firewall_lockout(plan: &Plan, host: &Host, facts: &HostFacts) -> Option<String> {
     let ((from, port), name) = (facts.connection?, &host.name);
-    if host.is_open(port, false) {
+    if host.is_port_open(port, false) {
         return None;
     }
     if port != host.ssh_port() {
@@ -130,14 +130,14 @@ fn lockout(plan: &Plan, host: &Host, facts: &HostFacts) -> Option<String> {
 
 /// Members that do not work, each with a sentence. An instance of an application does not count if the host's `new` Compose file replaces it: that is how a
 /// bad release ends. Nor does one that gets a new third-party secret, because the old one may have been revoked.
-pub(crate) fn broken(
+pub(crate) fn broken_members(
     plan: &Plan,
     host: &str,
     facts: &HostFacts,
     new: &ComposeFile,
     gets_secret: impl Fn(&str) -> bool,
 ) -> Vec<(String, Refusal)> {
-    let broken = facts.broken().filter_map(|(made, how)| {
+    let broken = facts.broken_containers().filter_map(|(made, how)| {
         let name = &made.container.service;
         let mut members = plan.members();
         let is_application =
@@ -145,20 +145,20 @@ pub(crate) fn broken(
         let is_replaced = gets_secret(name)
             || new.services.get(name).is_some_and(|service| {
                 let digest = facts.digests.get(name).map(String::as_str);
-                facts.described.services.get(name) != Some(service)
-                    || made.differs(service, digest).is_some()
+                facts.described_services.services.get(name) != Some(service)
+                    || made.difference(service, digest).is_some()
             });
         (!is_application || !is_replaced).then(|| {
             (
                 name.clone(),
-                unhealthy(&format!("{name} on {host} is {how}")),
+                unhealthy_refusal(&format!("{name} on {host} is {how}")),
             )
         })
     });
     broken.collect()
 }
 
-pub(crate) fn unhealthy(fact: &str) -> Refusal {
+pub(crate) fn unhealthy_refusal(fact: &str) -> Refusal {
     let advice = "fix that first, or add `--anyway` if this rollout is the fix";
     Refusal::new(Risk::Unhealthy, fact, advice)
 }
@@ -205,7 +205,7 @@ mod tests {
             &["`ssh_address` of node-1"],
         );
         check(
-            |facts| facts.sudo = "a password is required".to_owned(),
+            |facts| facts.sudo_error = "a password is required".to_owned(),
             &["sudo -n true"],
         );
         check(|facts| facts.clock_skew = -300, &["300 s behind"]);
@@ -230,7 +230,7 @@ mod tests {
                 connection: Some((from.parse().unwrap(), port)),
                 ..HostFacts::default()
             };
-            lockout(&plan, &plan.inventory.hosts()[0], &facts).unwrap_or_default()
+            firewall_lockout(&plan, &plan.inventory.hosts()[0], &facts).unwrap_or_default()
         };
         let office = ["192.0.2.0/24"];
         assert_eq!(found(&[], "2001:db8::1", 22), "");
@@ -269,18 +269,18 @@ mod tests {
 
     #[test]
     fn a_broken_member_stops_the_rollout_unless_it_is_an_application_that_is_replaced() {
-        let compiled = crate::fixture::moving_in();
+        let compiled = crate::fixture::move_in_cluster();
         let found = |name: &str, image: &str| {
             let file = |image| {
-                ComposeFile::read(&format!("services: {{{name}: {{image: {image}}}}}")).unwrap()
+                ComposeFile::parse(&format!("services: {{{name}: {{image: {image}}}}}")).unwrap()
             };
             let line = format!("1\t{name}\trestarting\tRestarting (1) 2 seconds ago\tbad\thash\t");
             let facts = HostFacts {
-                containers: ObservedContainer::read(&line),
-                described: file("bad").into(),
+                containers: ObservedContainer::parse(&line),
+                described_services: file("bad").into(),
                 ..HostFacts::default()
             };
-            broken(
+            broken_members(
                 &compiled.plans["hosts"],
                 "node-1",
                 &facts,

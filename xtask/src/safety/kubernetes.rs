@@ -12,14 +12,14 @@ use lurus_spec::targets::Target as _;
 use lurus_spec::targets::k3s::{K3s, Node};
 
 use crate::changes::Objects;
-use crate::changes::danger::{Danger, of_image, of_step};
+use crate::changes::danger::{Danger, image_dangers, step_danger};
 use crate::observe::drift::Survey;
 use crate::observe::facts::HostFacts;
 use crate::observe::nodes::Cluster;
 use crate::safety::{Refusal, Risk};
 
 /// What speaks against the described nodes. `leaving` are those that this rollout removes.
-pub(crate) fn of_nodes(
+pub(crate) fn node_refusals(
     plan: &Plan,
     hosts: &BTreeMap<String, HostFacts>,
     cluster: &Cluster,
@@ -28,17 +28,17 @@ pub(crate) fn of_nodes(
     let nodes = K3s::nodes(plan);
     let described = nodes.iter().filter_map(|node| {
         let facts = hosts.get(&node.host)?;
-        version(plan, node, facts).or_else(|| membership(node, facts, cluster))
+        version_refusal(plan, node, facts).or_else(|| membership_refusal(node, facts, cluster))
     });
     let mut found: Vec<String> = described.collect();
-    let joins = hosts.values().any(|facts| facts.k3s.is_empty());
+    let joins = hosts.values().any(|facts| facts.k3s_version.is_empty());
     for (host, joined) in &cluster.nodes {
         if leaving.contains(host) {
             // The firewalls that admit a new host already shut out those that leave.
             found.extend((joins && joined.is_server).then(|| {
                 format!(
                     "the server {host} cannot leave while another host joins: first {}",
-                    removal(host, true)
+                    removal_advice(host, true)
                 )
             }));
         }
@@ -66,8 +66,11 @@ pub(crate) fn unknown_nodes(
 }
 
 /// Why a host cannot go from its release of K3S to the described one.
-fn version(plan: &Plan, Node { host, .. }: &Node, facts: &HostFacts) -> Option<String> {
-    let (running, described) = (facts.k3s.split_whitespace().nth(2)?, K3s::release(plan));
+fn version_refusal(plan: &Plan, Node { host, .. }: &Node, facts: &HostFacts) -> Option<String> {
+    let (running, described) = (
+        facts.k3s_version.split_whitespace().nth(2)?,
+        K3s::release(plan),
+    );
     let pin = |release: &str| format!("k3s:{}", release.split('+').next().unwrap_or(release));
     let mut upgrades = K3s.upgrades().iter();
     let upgrade = upgrades.find(|upgrade| upgrade.refuses(&pin(running), &pin(&described)))?;
@@ -78,23 +81,23 @@ fn version(plan: &Plan, Node { host, .. }: &Node, facts: &HostFacts) -> Option<S
 }
 
 /// Why a host cannot take its described place among the nodes.
-fn membership(node: &Node, facts: &HostFacts, cluster: &Cluster) -> Option<String> {
+fn membership_refusal(node: &Node, facts: &HostFacts, cluster: &Cluster) -> Option<String> {
     let host = &node.host;
     let Some(joined) = cluster.nodes.get(host) else {
-        return (cluster.nodes.is_empty() && !node.is_server && !facts.k3s.is_empty()).then(|| {
+        return (cluster.nodes.is_empty() && !node.is_server && !facts.k3s_version.is_empty()).then(|| {
             format!(
                 "{host} is an agent of a cluster that has no server left, and could not join a new one: restore a server from a snapshot of K3S, or run `ssh {host} sudo k3s-agent-uninstall.sh`, which keeps the volumes"
             )
         });
     };
-    if facts.k3s.is_empty() {
+    if facts.k3s_version.is_empty() {
         return joined.is_ready.then(|| {
             format!(
                 "{host} has no K3S, but Kubernetes has a ready node of that name: if this is its replacement, switch the old machine off and wait a minute"
             )
         });
     }
-    let removal = removal(host, joined.is_server);
+    let removal = removal_advice(host, joined.is_server);
     if joined.is_server != node.is_server {
         return Some(format!(
             "{host} would become a K3S {}, and a running node cannot change its role: keep the hosts and zones from which roles follow, or {removal}",
@@ -110,7 +113,7 @@ fn membership(node: &Node, facts: &HostFacts, cluster: &Cluster) -> Option<Strin
 }
 
 /// How to take a node out by hand, so that a rollout treats it as a new machine.
-fn removal(host: &str, is_server: bool) -> String {
+fn removal_advice(host: &str, is_server: bool) -> String {
     let unit = if is_server { "k3s" } else { "k3s-agent" };
     format!(
         "run `kubectl delete node {host}` and `ssh {host} sudo {unit}-uninstall.sh`, which keeps the volumes, one host at a time"
@@ -118,36 +121,37 @@ fn removal(host: &str, is_server: bool) -> String {
 }
 
 /// What the manifests would do to data that Kubernetes has.
-pub(crate) fn dangers(compiled: &Compiled, plan: &Plan, survey: &Survey) -> Vec<Danger> {
+pub(crate) fn data_dangers(compiled: &Compiled, plan: &Plan, survey: &Survey) -> Vec<Danger> {
     let mut found = Vec::new();
     for group in &plan.workloads {
-        let pods = survey.of("Pod", group.name.as_str());
+        let pods = survey.group_objects("Pod", group.name.as_str());
         let running = pods.filter_map(|pod| pod["spec"]["containers"][0]["image"].as_str());
-        found.extend(running.flat_map(|running| of_image(compiled, plan, group, running)));
+        found.extend(running.flat_map(|running| image_dangers(compiled, plan, group, running)));
     }
-    let place = format!("{}/k3s", compiled.name);
+    let manifest_dir = format!("{}/k3s", compiled.name);
     for (manifest, versions) in &survey.changes {
-        let path = TreePath::new(&format!("{place}/{manifest}"));
+        let path = TreePath::new(&format!("{manifest_dir}/{manifest}"));
         let file = path.ok().and_then(|path| compiled.tree.get(&path));
         let steps = file.map(|file| Objects::between(versions).dangers(&file.impact));
         found.extend(
             steps
                 .iter()
                 .flatten()
-                .map(|step| of_step(compiled, &place, step)),
+                .map(|step| step_danger(compiled, &manifest_dir, step)),
         );
     }
     found
 }
 
 /// The stores that are not described. Applying manifests would leave them running.
-pub(crate) fn of_data(plan: &Plan, survey: &Survey) -> Vec<String> {
+pub(crate) fn undescribed_stores(plan: &Plan, survey: &Survey) -> Vec<String> {
     let mut found = BTreeSet::new();
     for set in &survey.live_objects {
         let name = set["metadata"]["name"].as_str().unwrap_or_default();
         let mut groups = plan.workloads.iter();
         if set["spec"]["volumeClaimTemplates"][0].is_object()
-            && set["metadata"]["labels"]["app.kubernetes.io/managed-by"] == plan.identity().word()
+            && set["metadata"]["labels"]["app.kubernetes.io/managed-by"]
+                == plan.identity().label_prefix()
             && groups.all(|group| group.name.as_str() != name)
         {
             found.insert(format!(

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use lurus_spec::plan::Workload;
-use lurus_spec::settings::resized::recorded;
+use lurus_spec::settings::resized::recorded_values;
 use lurus_spec::settings::{NAME, Record, Subject};
 
 use super::admission::Admission;
 use crate::observe::departures::Departures;
 use crate::observe::hosts::Observed;
-use crate::observe::scale_out::outgrown;
+use crate::observe::scale_out::scaling_stores;
 
 impl<'a> Admission<'a> {
     pub(super) fn lost_stores(
@@ -18,7 +18,7 @@ impl<'a> Admission<'a> {
         departures: &Departures<'_>,
     ) -> Vec<String> {
         let mut found = BTreeSet::new();
-        for (group, is_lost) in self.without_data(observed, departures) {
+        for (group, is_lost) in self.groups_without_data(observed, departures) {
             let mut absent = BTreeSet::from_iter(group.members.iter().map(|one| one.host.as_str()));
             absent.retain(|host| !observed.hosts.contains_key(*host));
             let absent = Vec::from_iter(absent).join(" and ");
@@ -44,19 +44,19 @@ impl<'a> Admission<'a> {
     /// The stores that start empty, and whose operator is told to restore them next.
     pub(crate) fn stores_to_restore(&self, observed: &Observed) -> BTreeSet<&'a str> {
         let departures = Departures::of(self.plan, self.record, observed);
-        let groups = self.without_data(observed, &departures).into_iter();
+        let groups = self.groups_without_data(observed, &departures).into_iter();
         let lost = groups.filter(|(group, is_lost)| *is_lost && self.has_backups(group));
         let lost = lost.filter(|_| has_volumes(observed));
         lost.map(|(group, _)| group.component.as_str()).collect()
     }
 
     /// The groups that have had data, which no host has that answers. Each comes with whether that is a loss.
-    fn without_data(
+    fn groups_without_data(
         &self,
         observed: &Observed,
         departures: &Departures<'_>,
     ) -> Vec<(&'a Workload, bool)> {
-        let grown = outgrown(self.plan, self.record, observed);
+        let grown = scaling_stores(self.plan, self.record, observed);
         let groups = self.plan.workloads.iter();
         let empty = groups
             .filter(|group| !group.volumes.is_empty() && self.would_start_empty(group, observed));
@@ -112,10 +112,10 @@ fn was_deployed(group: &Workload, observed: &Observed) -> bool {
     let hosts = observed.machines().map(|(_, facts)| facts);
     let hosts =
         hosts.filter(|facts| !facts.containers.is_empty() && !facts.marks.contains("first"));
-    let settings = BTreeSet::from_iter(hosts.filter_map(|facts| facts.runs.get(NAME)));
+    let settings = BTreeSet::from_iter(hosts.filter_map(|facts| facts.running_files.get(NAME)));
     settings.into_iter().any(|text| {
         let record = Record::parse(text);
-        record.members_of(group) > 0
-            && recorded(&record, &Subject::Cluster, "disposable").is_empty()
+        record.member_count(group) > 0
+            && recorded_values(&record, &Subject::Cluster, "disposable").is_empty()
     })
 }

@@ -9,13 +9,13 @@ use super::state::is_store;
 use super::{Refusal, Risk, Waivers};
 use crate::backend::answer::Answer;
 use crate::changes::relocated::{is_rebuilt, obstacle, transport};
-use crate::observe::departures::{Departure, Departures, is_served, misplaced};
+use crate::observe::departures::{Departure, Departures, is_user_facing, misplaced_members};
 use crate::observe::hosts::Observed;
 use crate::observe::member_lists;
 use crate::system::outcome::Failure;
 
 /// Why stores whose lists are unknown cannot get their members.
-pub(super) fn without_list(
+pub(super) fn unknown_list_refusals(
     plan: &Plan,
     observed: &Observed,
     departures: &Departures<'_>,
@@ -28,9 +28,9 @@ pub(super) fn without_list(
         let is_empty = |one: &&Member| observed.hosts.contains_key(one.host.as_str()) && !observed.has_volumes(group, one);
         let (name, cluster) = (&group.name, &plan.folder);
         let mut moving = departures.early.iter().map(|one| one.workload).chain(departures.orphaned.iter().map(|(group, ..)| *group));
-        let running = group.members.iter().filter(|one| observed.runs(one)).count();
-        match group.members.iter().filter(was_deployed).min_by_key(|one| !observed.runs(one)) {
-            Some(survivor) if group.members.iter().any(|one| is_empty(&one)) && running > 0 && running * 2 <= group.members.len() => Some(no_quorum(plan, group, survivor)),
+        let running = group.members.iter().filter(|one| observed.is_running(one)).count();
+        match group.members.iter().filter(was_deployed).min_by_key(|one| !observed.is_running(one)) {
+            Some(survivor) if group.members.iter().any(|one| is_empty(&one)) && running > 0 && running * 2 <= group.members.len() => Some(no_quorum_message(plan, group, survivor)),
             _ if moving.any(|other| other.name == *name) => Some(format!(
                 "members of {name} can move only while one that stays tells its member list: move one host at a time, and see `cargo xtask status {cluster} --on hosts`"
             )),
@@ -40,8 +40,8 @@ pub(super) fn without_list(
     refusals.collect()
 }
 
-fn no_quorum(plan: &Plan, group: &Workload, survivor: &Member) -> String {
-    let recovery = member_lists::recovery(plan, group, survivor);
+fn no_quorum_message(plan: &Plan, group: &Workload, survivor: &Member) -> String {
+    let recovery = member_lists::recovery_command(plan, group, survivor);
     let recovery = recovery.map(|line| format!(", or if they are lost for good, run `{line}`"));
     format!(
         "{} has no quorum, so no member can join it: bring its other members back{}",
@@ -51,7 +51,7 @@ fn no_quorum(plan: &Plan, group: &Workload, survivor: &Member) -> String {
 }
 
 /// Without a quorum, empty members could outvote the survivors, and erase their data.
-pub(crate) fn without_quorum(
+pub(crate) fn quorum_refusals(
     plan: &Plan,
     observed: &Observed,
     departures: &Departures<'_>,
@@ -64,11 +64,11 @@ pub(crate) fn without_quorum(
             .find(|one| departures.starts_empty(observed, group, one))?;
         let survivors =
             survivors.filter(|one| observed.is_established(one) && observed.has_container(one));
-        let survivor = survivors.min_by_key(|one| !observed.runs(one))?;
-        if observed.runs(survivor) {
+        let survivor = survivors.min_by_key(|one| !observed.is_running(one))?;
+        if observed.is_running(survivor) {
             return match observed.quorums.get(&group.name)? {
                 Answer::Yes => None,
-                Answer::No => Some(no_quorum(plan, group, survivor)),
+                Answer::No => Some(no_quorum_message(plan, group, survivor)),
                 Answer::Unknown(why) => Some(format!(
                     "cannot tell whether {} has a quorum, because {why}: \
                          check it with `cargo xtask status {} --on hosts`, and try again",
@@ -98,11 +98,11 @@ pub(super) fn is_outnumbered(observed: &Observed, group: &Workload) -> bool {
             && !observed.has_volumes(group, one)
             && !machines.any(|(_, facts)| facts.has_container(one.name.as_str()))
     });
-    group.membership.has_quorum.is_some() && absent.count() * 2 >= group.members.len()
+    group.membership.quorum_check.is_some() && absent.count() * 2 >= group.members.len()
 }
 
 /// Why members cannot move, each with what works instead.
-pub(super) fn immovable(
+pub(super) fn move_refusals(
     plan: &Plan,
     observed: &Observed,
     departures: &Departures<'_>,
@@ -158,7 +158,7 @@ pub(super) fn immovable(
                 .members
                 .iter()
                 .any(|peer| observed.has_volumes(group, peer))
-            && !group.members.iter().any(|peer| observed.runs(peer))
+            && !group.members.iter().any(|peer| observed.is_running(peer))
         {
             found.insert(format!(
                     "{} would start empty, because none of its peers runs: bring {host} back, or see `cargo xtask status {} --on hosts`",
@@ -180,9 +180,9 @@ pub(crate) fn ensure_serving(
     if departures.early.is_empty() || !observed.has_survivors() {
         return Ok(Vec::new());
     }
-    let (all, groups) = (misplaced(plan, observed), plan.workloads.iter());
-    let served = groups.filter(|group| is_served(group) && !is_store(group));
-    waivers.decide(served.filter_map(|group| {
+    let (all, groups) = (misplaced_members(plan, observed), plan.workloads.iter());
+    let served = groups.filter(|group| is_user_facing(group) && !is_store(group));
+    waivers.ensure_waived(served.filter_map(|group| {
         let running = |departures: &[Departure<'_>]| {
             let group_departures = departures
                 .iter()
@@ -191,7 +191,7 @@ pub(crate) fn ensure_serving(
         };
         let is_down = running(&all) > 1
             && running(&all) == running(&departures.early)
-            && !group.members.iter().any(|one| observed.runs(one));
+            && !group.members.iter().any(|one| observed.is_running(one));
         is_down.then(|| {
             Refusal::new(
                 Risk::Outage,

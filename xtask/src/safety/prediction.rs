@@ -24,23 +24,30 @@ pub(crate) struct Prediction {
 impl CheckedPlan {
     /// `number` counts the stages from 1.
     pub(crate) fn prediction(&self, number: usize) -> Prediction {
-        let (mut cluster, mut predicted) = (self.before.clone(), Prediction::default());
+        let (mut cluster, mut predicted) = (self.cluster_before.clone(), Prediction::default());
         replay(&mut cluster, &[], &self.stages()[..number]);
-        for Effect { group, to, kind } in self.stages()[number - 1].effects() {
+        for Effect {
+            group,
+            instance,
+            kind,
+        } in self.stages()[number - 1].effects()
+        {
             if kind == EffectKind::Stop && cluster.contains_key(&group) {
-                predicted.running.insert(to.to_string(), false);
-                predicted.stops.insert(to.to_string());
+                predicted.running.insert(instance.to_string(), false);
+                predicted.stops.insert(instance.to_string());
             } else if kind == EffectKind::Start {
-                predicted.starts.insert(to.to_string());
+                predicted.starts.insert(instance.to_string());
             }
         }
         for (name, group) in &cluster {
             let running = group.running.iter().map(|one| (one.to_string(), true));
             predicted.running.extend(running);
-            let previous = self.before[name].primaries.difference(&group.primaries);
+            let previous = self.cluster_before[name]
+                .primaries
+                .difference(&group.primaries);
             let demoted = previous.filter(|one| {
                 let mut peers = group.peers(one).into_iter();
-                !group.preferred.contains(&one.member)
+                !group.preferred_primaries.contains(&one.member)
                     && peers.any(|peer| group.primaries.contains(&peer))
             });
             predicted.demoted.extend(demoted.map(ToString::to_string));

@@ -10,7 +10,7 @@ use crate::system::outcome::{Failure, refuse};
 use crate::system::target::On;
 
 /// The primaries among these members. Fails if one has not said, unless the operator goes on `anyway`.
-pub(crate) fn among<'m>(
+pub(crate) fn primaries_among<'m>(
     observed: &Observed,
     plan: &Plan,
     on: On,
@@ -35,9 +35,9 @@ pub(crate) fn among<'m>(
     Ok(leaders)
 }
 
-/// Adds the flag to a refusal of [`among`], for the commands that have it.
-pub(crate) fn name_waiver(refusal: Failure) -> Failure {
-    refusal.then("to go on without its answer, add `--anyway=unknown-primary`")
+/// Adds the flag to a refusal of [`primaries_among`], for the commands that have it.
+pub(crate) fn add_waiver_hint(refusal: Failure) -> Failure {
+    refusal.with_advice("to go on without its answer, add `--anyway=unknown-primary`")
 }
 
 /// Refuses to start replicas empty while their store has no known primary. Each comes with the host that it leaves.

@@ -7,7 +7,7 @@ use crate::system::outcome::{Failure, refuse};
 
 pub(crate) fn ensure_unlocked(plan: &Plan, journals: &Journals) -> Result<(), Failure> {
     let cluster = &plan.folder;
-    refuse(Vec::from_iter(journals.holder.iter().map(|holder| {
+    refuse(Vec::from_iter(journals.lock_holder.iter().map(|holder| {
         format!(
             "{cluster} is being changed by {holder}; if that has ended, \
              `cargo xtask rollout {cluster} --unlock` removes the lock"
@@ -17,11 +17,11 @@ pub(crate) fn ensure_unlocked(plan: &Plan, journals: &Journals) -> Result<(), Fa
 
 pub(crate) fn ensure_skipped_are_down(
     journals: &Journals,
-    left_out: &[String],
+    skipped: &[String],
 ) -> Result<(), Failure> {
-    let answering = left_out.iter().filter(|&host| {
-        let is_absent = journals.absent.iter().any(|(down, _)| down == host);
-        journals.deployed.contains(host) && !is_absent
+    let answering = skipped.iter().filter(|&host| {
+        let is_absent = journals.absent_hosts.iter().any(|(down, _)| down == host);
+        journals.deployed_hosts.contains(host) && !is_absent
     });
     refuse(Vec::from_iter(answering.map(|host| {
         format!("{host} answers, and its members would keep running: leave `--without {host}` out")
@@ -53,5 +53,5 @@ pub(crate) fn may_lift(abandoned: &Journal, anyway: bool) -> Result<(), Failure>
 /// Refuses steps on these hosts, each of which has a sentence about its absence.
 pub(crate) fn ensure_reachable(absent: &[(String, String)], advice: &str) -> Result<(), Failure> {
     let sentences = absent.iter().map(|(_, why)| why.clone());
-    refuse(sentences.collect()).map_err(|failure| failure.then(advice))
+    refuse(sentences.collect()).map_err(|failure| failure.with_advice(advice))
 }

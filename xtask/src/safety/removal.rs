@@ -9,10 +9,10 @@ use crate::observe::Query;
 use crate::observe::facts::group_of;
 use crate::observe::hosts::Observed;
 
-const QUESTION: &str = "removal";
+const QUERY_KEY: &str = "removal";
 
 /// The stores that would lose groups, each with the members that leave. `present` has the members that have a container now.
-fn guarded<'p>(
+fn guarded_stores<'p>(
     plan: &'p Plan,
     present: &BTreeSet<&str>,
 ) -> Vec<(&'p Workload, &'p RemovalGuard, String)> {
@@ -29,26 +29,26 @@ fn guarded<'p>(
 /// What has to be asked for [`refusals`].
 pub(crate) fn queries<'p>(plan: &'p Plan, present: &BTreeSet<&str>) -> Vec<Query<'p>> {
     let mut questions = Vec::new();
-    for (group, guard, _) in guarded(plan, present) {
+    for (group, guard, _) in guarded_stores(plan, present) {
         for member in &group.members {
-            questions.push(Query::new(QUESTION, member, guard.command.clone()).repeated());
+            questions.push(Query::new(QUERY_KEY, member, guard.command.clone()).with_retry());
         }
     }
     questions
 }
 
 pub(crate) fn refusals(plan: &Plan, present: &BTreeSet<&str>, observed: &Observed) -> Vec<String> {
-    let stores = guarded(plan, present).into_iter();
+    let stores = guarded_stores(plan, present).into_iter();
     let refusals = stores.filter_map(|(group, guard, leaving)| {
-        let has_said = |word: &str| {
+        let has_answered = |word: &str| {
             let mut answers = group
                 .members
                 .iter()
-                .filter_map(|one| observed.output(QUESTION, one));
+                .filter_map(|one| observed.output(QUERY_KEY, one));
             answers.any(|answer| answer.trim() == word)
         };
         let (store, advice) = (&group.name, &guard.advice);
-        match (has_said("used"), has_said("unused")) {
+        match (has_answered("used"), has_answered("unused")) {
             (true, _) => Some(format!(
                 "{store} still uses {leaving} for its shards: {advice}"
             )),
@@ -88,7 +88,7 @@ mod tests {
         let refused = |member, answer: &str| {
             let (plan, present) = (&compiled.plans["hosts"], BTreeSet::from([member]));
             let questions = queries(plan, &present).into_iter().skip(1).take(1);
-            refusals(plan, &present, &Observed::answering(questions, answer)).concat()
+            refusals(plan, &present, &Observed::with_replies(questions, answer)).concat()
         };
         assert!(refused("pg-worker-2-1", "used\n").contains("drain pg --set workers=1 --on hosts"));
         assert!(refused("pg-worker-2-1", "\n").contains("it is unknown"));

@@ -7,7 +7,7 @@ use lurus_spec::targets::hosts::Hosts;
 
 use crate::backend::runtime::{States, Unready};
 use crate::observe::alerts::Alerts;
-use crate::observe::hosts::{LOCAL, Observed};
+use crate::observe::hosts::{LOCAL_HOST, Observed};
 use crate::observe::skipped_hosts;
 use crate::safety::{Holds, Waivers};
 use crate::system::outcome::{Failure, refuse};
@@ -29,22 +29,22 @@ pub(crate) struct Situation {
     /// A sentence for each other host that does not answer.
     unreachable: BTreeMap<String, String>,
     /// The hosts that have neither files nor containers of the cluster.
-    empty: BTreeSet<String>,
+    empty_hosts: BTreeSet<String>,
     /// The folder of each host whose files are not where the steps replace them.
-    elsewhere: BTreeMap<String, String>,
+    misplaced_folders: BTreeMap<String, String>,
     /// A sentence for each host that has other files or secrets than this clone.
     pub(crate) drift: BTreeMap<String, String>,
     /// Those at whose time a new certificate would not be valid yet.
     pub(crate) lagging_clocks: Vec<String>,
     /// Why Kubernetes has not told the time of its nodes.
-    pub(crate) unknown_clock: Option<String>,
+    pub(crate) clock_error: Option<String>,
     /// The members to whose ports this machine has no route.
-    pub(crate) unroutable: BTreeSet<String>,
+    pub(crate) unroutable_members: BTreeSet<String>,
 }
 
 impl Situation {
     pub(crate) fn of(plan: &Plan, on: On, observed: &Observed, without: &[String]) -> Self {
-        let mut seen = Self {
+        let mut situation = Self {
             states: observed.states(plan),
             unready: observed.unready(),
             holds: Holds::of(plan, on, observed),
@@ -52,49 +52,60 @@ impl Situation {
             ..Self::default()
         };
         for (host, why) in observed.unknown_hosts() {
-            let who = if host == LOCAL { "Docker" } else { host };
-            seen.unreachable
+            let who = if host == LOCAL_HOST { "Docker" } else { host };
+            situation
+                .unreachable
                 .insert(host.to_owned(), format!("{who} does not answer: {why}"));
         }
         if let Some(Err(why)) = &observed.ready_pods {
-            seen.unreachable
+            situation
+                .unreachable
                 .insert(String::new(), format!("Kubernetes does not answer: {why}"));
         }
-        for (host, facts) in observed.hosts.iter().filter(|(host, _)| *host != LOCAL) {
+        for (host, facts) in observed
+            .hosts
+            .iter()
+            .filter(|(host, _)| *host != LOCAL_HOST)
+        {
             if !facts.folder.is_empty() && facts.folder != Hosts::folder(plan) {
-                seen.elsewhere.insert(host.clone(), facts.folder.clone());
+                situation
+                    .misplaced_folders
+                    .insert(host.clone(), facts.folder.clone());
             } else if facts.files.is_empty() && facts.containers.is_empty() {
-                seen.empty.insert(host.clone());
+                situation.empty_hosts.insert(host.clone());
             }
             if facts.clock_skew < -MAX_CLOCK_LAG {
-                seen.lagging_clocks.push(host.clone());
+                situation.lagging_clocks.push(host.clone());
             }
         }
-        seen
+        situation
     }
 
     /// For hosts that were replaced during a rotation. Only a rollout can give them the new values, and that waits for the rotation.
-    pub(crate) fn leave_out_empty_hosts(&mut self, plan: &Plan) {
+    pub(crate) fn skip_empty_hosts(&mut self, plan: &Plan) {
         // A cluster that runs nowhere has no host to catch up from.
-        if !self.absent_and_present(plan).1.is_empty() {
+        if !self.partition_hosts(plan).1.is_empty() {
             self.unreachable
-                .retain(|host, _| !self.empty.contains(host));
+                .retain(|host, _| !self.empty_hosts.contains(host));
             self.lagging_clocks
-                .retain(|host| !self.empty.contains(host));
-            self.down_hosts.extend(std::mem::take(&mut self.empty));
+                .retain(|host| !self.empty_hosts.contains(host));
+            self.down_hosts
+                .extend(std::mem::take(&mut self.empty_hosts));
         }
     }
 
     /// Of the hosts that take part, those that are down or empty, and the others.
-    fn absent_and_present<'p>(&self, plan: &'p Plan) -> (Vec<&'p str>, Vec<&'p str>) {
-        let present = plan.members().filter(|(_, member)| self.takes_part(member));
+    fn partition_hosts<'p>(&self, plan: &'p Plan) -> (Vec<&'p str>, Vec<&'p str>) {
+        let present = plan
+            .members()
+            .filter(|(_, member)| self.is_participating(member));
         let hosts = BTreeSet::from_iter(present.map(|(_, member)| member.host.as_str()));
-        hosts
-            .into_iter()
-            .partition(|host| self.unreachable.contains_key(*host) || self.empty.contains(*host))
+        hosts.into_iter().partition(|host| {
+            self.unreachable.contains_key(*host) || self.empty_hosts.contains(*host)
+        })
     }
 
-    pub(crate) fn takes_part(&self, member: &Member) -> bool {
+    pub(crate) fn is_participating(&self, member: &Member) -> bool {
         !self
             .down_hosts
             .iter()
@@ -112,13 +123,13 @@ impl Situation {
 
     /// Refuses an unfinished procedure, silent hosts of these members, and files that a rollout has to move first.
     pub(crate) fn ensure_reachable(&self, plan: &Plan, members: &[&Member]) -> Result<(), Failure> {
-        Waivers::default().decide(self.holds.unfinished())?;
-        refuse(of_hosts(&self.unreachable, members))?;
-        if self.elsewhere.is_empty() {
+        Waivers::default().ensure_waived(self.holds.unfinished())?;
+        refuse(messages_for_hosts(&self.unreachable, members))?;
+        if self.misplaced_folders.is_empty() {
             return Ok(());
         }
         let (cluster, usual) = (&plan.folder, Hosts::folder(plan));
-        let hosts = self.elsewhere.iter();
+        let hosts = self.misplaced_folders.iter();
         let hosts =
             String::from_iter(hosts.map(|(host, at)| format!("\n  {host} has them in {at}")));
         Err(Failure::Machine(format!(
@@ -141,7 +152,7 @@ impl Situation {
         });
         let mut problems = BTreeSet::from_iter(problems);
         if !has_begun {
-            problems.extend(of_hosts(&self.drift, members));
+            problems.extend(messages_for_hosts(&self.drift, members));
         }
         Vec::from_iter(problems)
     }
@@ -161,7 +172,7 @@ impl Situation {
                  valid there yet: run `sudo timedatectl set-ntp true` on both"
             )
         }));
-        problems.extend(self.unknown_clock.iter().map(|why| {
+        problems.extend(self.clock_error.iter().map(|why| {
             format!(
                 "cannot tell the time of Kubernetes, where new certificates may not be valid yet: {why}; \
                  see `kubectl -n kube-node-lease get leases`"
@@ -179,16 +190,16 @@ impl Situation {
 
     /// Adds the way around hosts that are down or empty to a refusal.
     pub(crate) fn with_workaround(&self, plan: &Plan, failure: Failure) -> Failure {
-        let (absent, others) = self.absent_and_present(plan);
+        let (absent, others) = self.partition_hosts(plan);
         if absent.is_empty() || others.is_empty() || !matches!(failure, Failure::Machine(_)) {
             return failure;
         }
-        failure.then(&skipped_hosts::workaround(&absent))
+        failure.with_advice(&skipped_hosts::workaround(&absent))
     }
 }
 
 /// What to type if members are not as described before a rotation begins.
-pub(crate) fn see_status(plan: &Plan, on: On) -> String {
+pub(crate) fn status_advice(plan: &Plan, on: On) -> String {
     let (cluster, target) = (&plan.folder, on.name());
     let advice = format!("`cargo xtask status {cluster} --on {target}` says what to type");
     match on {
@@ -215,11 +226,11 @@ pub(crate) fn ensure_healthy(problems: &[String], advice: &str) -> Result<(), Fa
 }
 
 /// The sentences about the hosts of these members.
-fn of_hosts(sentences: &BTreeMap<String, String>, members: &[&Member]) -> Vec<String> {
-    let is_meant =
+fn messages_for_hosts(messages: &BTreeMap<String, String>, members: &[&Member]) -> Vec<String> {
+    let is_relevant =
         |host: &str| host.is_empty() || members.iter().any(|one| one.host.as_str() == host);
-    let meant = sentences.iter().filter(|(host, _)| is_meant(host));
-    meant.map(|(_, sentence)| sentence.clone()).collect()
+    let relevant = messages.iter().filter(|(host, _)| is_relevant(host));
+    relevant.map(|(_, message)| message.clone()).collect()
 }
 
 #[cfg(test)]
@@ -231,7 +242,7 @@ mod tests {
     #[test]
     fn only_a_host_that_answers_counts_as_empty() {
         let plan = &TEMPLATE.compiled[0].plans["hosts"];
-        let left_out = |files: &[&str]| {
+        let skipped_hosts = |files: &[&str]| {
             let first = HostFacts {
                 files: files
                     .iter()
@@ -248,11 +259,11 @@ mod tests {
                 unreachable: [("node-3".into(), "timed out".into())].into(),
                 ..Observed::default()
             };
-            let mut seen = Situation::of(plan, On::Hosts, &observed, &[]);
-            seen.leave_out_empty_hosts(plan);
-            seen.down_hosts
+            let mut situation = Situation::of(plan, On::Hosts, &observed, &[]);
+            situation.skip_empty_hosts(plan);
+            situation.down_hosts
         };
-        assert_eq!(left_out(&[".env"]), ["node-2"]);
-        assert!(left_out(&[]).is_empty());
+        assert_eq!(skipped_hosts(&[".env"]), ["node-2"]);
+        assert!(skipped_hosts(&[]).is_empty());
     }
 }

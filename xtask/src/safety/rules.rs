@@ -11,16 +11,16 @@ use lurus_spec::targets::hosts::holds::Hold;
 use super::state::is_store;
 use super::{Holds, Refusal, Risk, State};
 use crate::observe::hosts::Observed;
-use crate::step::{Action, Effect, EffectKind, Instance, Purpose, Reason, Stage};
+use crate::step::{Action, DowntimePurpose, Effect, EffectKind, Instance, RestartReason, Stage};
 use crate::system::target::On;
 
 /// What speaks against giving the hosts other files. Whatever is stopped would then start, also without a step that says so.
-pub(crate) fn may_deploy(plan: &Plan, on: On, observed: &Observed) -> Vec<Refusal> {
+pub(crate) fn deploy_refusals(plan: &Plan, on: On, observed: &Observed) -> Vec<Refusal> {
     let holds = Holds::of(plan, on, observed);
     let guards = holds
         .abandoned
         .into_iter()
-        .chain(holds.waiting.into_values());
+        .chain(holds.awaiting_restore.into_values());
     let mut found = holds.unfinished.map_or(guards.collect(), |only| vec![only]);
     found.extend(holds.out_of_service.keys().map(|host| {
         Refusal::new(
@@ -40,7 +40,7 @@ pub(crate) fn may_deploy(plan: &Plan, on: On, observed: &Observed) -> Vec<Refusa
 pub(super) struct Interruption<'p> {
     pub(super) group: &'p Workload,
     pub(super) member: Instance,
-    pub(super) reason: Reason,
+    pub(super) reason: RestartReason,
 }
 
 pub(super) struct Rules<'a> {
@@ -63,7 +63,7 @@ impl<'a> Rules<'a> {
 
     pub(super) fn interruptions(&self, stage: &Stage) -> Vec<Interruption<'a>> {
         let all = stage.steps.iter().flat_map(|step| step.action.restarts());
-        let serving = all.filter(|(_, reason)| *reason != Reason::ExpiredCertificates);
+        let serving = all.filter(|(_, reason)| *reason != RestartReason::ExpiredCertificates);
         let found = serving.filter_map(|(one, reason)| {
             Some(Interruption {
                 group: self.group(&one.group)?,
@@ -86,27 +86,31 @@ impl<'a> Rules<'a> {
     }
 
     /// The cluster must lack no more than the one host whose turn it is.
-    pub(super) fn may_drain_hosts(&self, state: &State) -> Vec<Refusal> {
-        const ACCEPT: &str = "or add `--anyway` to accept an outage";
-        let (taken, holds) = (self.drained_hosts(), &state.holds);
-        if taken.is_empty() {
+    pub(super) fn drain_refusals(&self, state: &State) -> Vec<Refusal> {
+        const ACCEPT_OUTAGE_HINT: &str = "or add `--anyway` to accept an outage";
+        let (drained, holds) = (self.drained_hosts(), &state.holds);
+        if drained.is_empty() {
             return Vec::new();
         }
         let mut found = Vec::from_iter(holds.unreachable.iter().map(|(host, why)| {
             let fact = format!("{host} does not answer: {why}");
-            Refusal::new(Risk::HostDown, fact, format!("bring it back, {ACCEPT}"))
+            Refusal::new(
+                Risk::HostDown,
+                fact,
+                format!("bring it back, {ACCEPT_OUTAGE_HINT}"),
+            )
         }));
         for (host, purpose) in &holds.out_of_service {
-            let stays_out = *purpose == Purpose::Maintenance && taken.len() > 1;
-            if stays_out || !taken.contains(host.as_str()) {
+            let stays_out = *purpose == DowntimePurpose::Maintenance && drained.len() > 1;
+            if stays_out || !drained.contains(host.as_str()) {
                 let (fact, command) = purpose.explain(self.plan, self.on, host);
-                let advice = format!("run `{command}` first, {ACCEPT}");
+                let advice = format!("run `{command}` first, {ACCEPT_OUTAGE_HINT}");
                 found.push(Refusal::new(Risk::HostDown, fact, advice));
             }
         }
         // The members of a host that is out are stopped, and their peers may miss them.
         if found.is_empty() && holds.out_of_service.is_empty() {
-            let advice = format!("fix it, {ACCEPT}");
+            let advice = format!("fix it, {ACCEPT_OUTAGE_HINT}");
             let problems = state.problems.values();
             found.extend(problems.map(|why| Refusal::new(Risk::Unhealthy, why, &advice)));
         }
@@ -114,13 +118,13 @@ impl<'a> Rules<'a> {
     }
 
     /// What the holds say against one effect of an action.
-    pub(super) fn may_touch(
+    pub(super) fn hold_refusals(
         &self,
         state: &State,
         action: &Action,
         effect: &Effect,
     ) -> Vec<Refusal> {
-        let Instance { member, host } = &effect.to;
+        let Instance { member, host } = &effect.instance;
         let verb = match effect.kind {
             EffectKind::Start => "start",
             EffectKind::Stop => "stop",
@@ -167,20 +171,24 @@ impl<'a> Rules<'a> {
             found.extend(holds.abandoned.iter().cloned());
         }
         if effect.kind == EffectKind::Start {
-            found.extend(holds.waiting.get(member).cloned());
+            found.extend(holds.awaiting_restore.get(member).cloned());
         }
         found
     }
 
     /// What its peers say against the stop of a member.
-    pub(super) fn may_stop(&self, state: &State, one: &Interruption<'_>) -> Vec<Refusal> {
+    pub(super) fn stop_refusals(&self, state: &State, one: &Interruption<'_>) -> Vec<Refusal> {
         let Interruption { group, member, .. } = one;
         if group.kind != Kind::Service || self.is_repair(state, one) {
             return Vec::new();
         }
-        let absence = |peer: &Member| state.absence(self.on, peer.host.as_str());
+        let absence = |peer: &Member| state.absence_reason(self.on, peer.host.as_str());
         let absent = Vec::from_iter(group.members.iter().filter_map(absence));
-        let spare = self.plan.declared.get(&group.name).map(|item| item.spare);
+        let spare = self
+            .plan
+            .declared_groups
+            .get(&group.name)
+            .map(|item| item.tolerated_failures);
         let danger = match group.volumes.is_empty() {
             _ if absent.is_empty() => None,
             false => Some("could lose its quorum or its last copy of the data"),
@@ -198,17 +206,17 @@ impl<'a> Rules<'a> {
                  or add `--anyway` to accept an outage",
             )
         }));
-        let unwell = self.unhealthy_peers(state, group, member);
-        let unwell = unwell
+        let unhealthy = self.unhealthy_peers(state, group, member);
+        let unhealthy = unhealthy
             .filter(|peer| absence(peer).is_none() && !state.missing.contains(peer.name.as_str()));
-        let (unanswered, unwell): (Vec<_>, Vec<_>) = unwell.partition(|peer| {
+        let (unanswered, unhealthy): (Vec<_>, Vec<_>) = unhealthy.partition(|peer| {
             let peer = Instance::of(peer);
             state
                 .groups
                 .values()
-                .any(|item| item.unanswered.contains(&peer))
+                .any(|item| item.readiness_unknown.contains(&peer))
         });
-        let [unanswered, unwell] = [unanswered, unwell]
+        let [unanswered, unhealthy] = [unanswered, unhealthy]
             .map(|peers| Vec::from_iter(peers.iter().map(|peer| peer.name.as_str())).join(", "));
         found.extend((!unanswered.is_empty()).then(|| {
             Refusal::new(
@@ -220,10 +228,10 @@ impl<'a> Rules<'a> {
                 "try again, or add `--anyway` to accept an outage",
             )
         }));
-        found.extend((!unwell.is_empty()).then(|| {
+        found.extend((!unhealthy.is_empty()).then(|| {
             Refusal::new(
                 Risk::Unhealthy,
-                format!("{} is not healthy ({unwell})", group.component),
+                format!("{} is not healthy ({unhealthy})", group.component),
                 "restart only the member that is stuck, or add `--anyway` to accept an outage",
             )
         }));
@@ -239,7 +247,7 @@ impl<'a> Rules<'a> {
             own.all(|other| other.member == *member)
         };
         // One that has only not answered may be all that the store has left.
-        let is_stuck = !state.is_unanswered(group.name.as_str(), member);
+        let is_stuck = !state.is_readiness_unknown(group.name.as_str(), member);
         !state.is_ready(group.name.as_str(), member)
             && (self.unhealthy_peers(state, group, member).next().is_none()
                 || is_stuck && is_alone())
@@ -266,11 +274,11 @@ impl<'a> Rules<'a> {
         of: &'s Workload,
         member: &'s Instance,
     ) -> impl Iterator<Item = &'a Member> + use<'a, 's> {
-        let unwell = self.peers(of, member).filter(move |(group, peer)| {
+        let unhealthy = self.peers(of, member).filter(move |(group, peer)| {
             // Kubernetes starts a missing pod by itself, and the store's check waits for it.
             let is_awaited = self.on == On::K3s && !state.problems.contains_key(peer.name.as_str());
             !is_awaited && !state.is_ready(group.name.as_str(), &Instance::of(peer))
         });
-        unwell.map(|(_, peer)| peer)
+        unhealthy.map(|(_, peer)| peer)
     }
 }

@@ -12,9 +12,9 @@ use crate::backend::runtime::{MemberState, Readiness, States, Unready};
 use crate::changes::relocated::is_rebuilt;
 use crate::observe::alerts::Alerts;
 use crate::observe::facts::group_of;
-use crate::observe::hosts::{LOCAL, Observed};
+use crate::observe::hosts::{LOCAL_HOST, Observed};
 use crate::observe::journal::{Journal, Journals};
-use crate::step::{Instance, Purpose};
+use crate::step::{DowntimePurpose, Instance};
 use crate::system::target::On;
 
 /// Sets of components have their names.
@@ -24,7 +24,7 @@ pub(crate) struct State {
     /// By member, why it is not healthy.
     pub(super) problems: BTreeMap<String, String>,
     /// The members that may be why their store fails its check: they have missed a rotation, or a failed rollout has changed them.
-    pub(super) suspects: BTreeSet<String>,
+    pub(super) suspect_members: BTreeSet<String>,
     /// The members of stores that a rollout still has to create. They are not unhealthy, and the replay knows that they do not serve.
     pub(super) missing: BTreeSet<String>,
     /// The members that have not said whether they are primaries.
@@ -39,15 +39,15 @@ pub(crate) struct State {
     /// The components whose members may still be catching up, after an earlier phase or an interrupted run.
     pub(crate) restarted: BTreeSet<String>,
     /// Those with members that run an older image.
-    pub(crate) older: BTreeSet<String>,
+    pub(crate) with_older_image: BTreeSet<String>,
     /// Those with new settings from an interrupted run, which have not reached every member.
-    pub(crate) unsettled: BTreeSet<String>,
+    pub(crate) with_pending_settings: BTreeSet<String>,
     /// Whether the command applies no settings, so that those which wait for a restart are not its concern.
-    pub(crate) leaves_settings: bool,
+    pub(crate) skips_settings: bool,
     /// Those whose check was seen to fail.
-    pub(crate) failing: BTreeSet<String>,
+    pub(crate) failing_components: BTreeSet<String>,
     /// Those whose standalone server gets peers. They form a cluster without it until it has restarted.
-    pub(crate) forming: BTreeSet<String>,
+    pub(crate) forming_components: BTreeSet<String>,
 }
 
 /// What keeps commands away from hosts.
@@ -56,9 +56,9 @@ pub(crate) struct Holds {
     pub(super) unfinished: Option<Refusal>,
     pub(super) abandoned: Vec<Refusal>,
     /// By member, why it waits for the restore of a store.
-    pub(super) waiting: BTreeMap<String, Refusal>,
+    pub(super) awaiting_restore: BTreeMap<String, Refusal>,
     /// By host.
-    pub(super) out_of_service: BTreeMap<String, Purpose>,
+    pub(super) out_of_service: BTreeMap<String, DowntimePurpose>,
     /// The hosts whose members are unknown, each with the reason.
     pub(super) unreachable: BTreeMap<String, String>,
 }
@@ -85,10 +85,10 @@ impl Holds {
         for (host, facts) in &observed.hosts {
             holds
                 .out_of_service
-                .extend(facts.out().map(|why| (host.clone(), why)));
+                .extend(facts.maintenance_reason().map(|why| (host.clone(), why)));
         }
         for (host, why) in observed.unknown_hosts() {
-            if host != LOCAL {
+            if host != LOCAL_HOST {
                 holds.unreachable.insert(host.to_owned(), why.to_owned());
             }
         }
@@ -107,9 +107,9 @@ impl Holds {
             let refusal = |risk| Refusal::new(risk, journal.danger(), journal.abandon_advice());
             match journal.empty_store() {
                 Some(_) => {
-                    let clients = journal.clients().map(str::to_owned);
+                    let clients = journal.stopped_clients().map(str::to_owned);
                     holds
-                        .waiting
+                        .awaiting_restore
                         .extend(clients.map(|one| (one, refusal(Risk::EmptyStore))));
                 }
                 None => holds
@@ -143,7 +143,7 @@ impl State {
                 for (set, is_in) in [
                     (&mut group.running, running.is_some()),
                     (&mut group.ready, is_healthy && !unready.contains_key(name)),
-                    (&mut group.unanswered, is_unanswered),
+                    (&mut group.readiness_unknown, is_unanswered),
                     (&mut group.primaries, leaders.contains(name)),
                 ] {
                     set.extend(is_in.then(|| Instance::of(member)));
@@ -161,7 +161,7 @@ impl State {
     }
 
     /// The same, if all members that run are healthy.
-    pub(crate) fn running(
+    pub(crate) fn assume_healthy(
         plan: &Plan,
         runs: impl Fn(&Workload, &Member) -> bool,
         leaders: &BTreeSet<String>,
@@ -207,7 +207,7 @@ impl State {
         state.is_untouched = true;
         // All hosts have answered, or are left out. The rollout repairs a Docker that has not.
         state.holds.unreachable.clear();
-        state.groups = on_machines(plan, observed, leaders);
+        state.groups = observed_cluster(plan, observed, leaders);
         let states = observed.states(plan);
         for (group, member) in plan.members() {
             let name = member.name.as_str();
@@ -217,21 +217,22 @@ impl State {
             if is_store(group) && !facts.has_container(name) {
                 state.missing.insert(name.to_owned());
             }
-            let is_redefined =
-                facts.described.services.get(name) != facts.before.services.get(name);
+            let is_redefined = facts.described_services.services.get(name)
+                != facts.running_services.services.get(name);
             let is_outdated = states
                 .get(name)
                 .is_some_and(|container| container.is_outdated);
-            let was_changed = is_redefined != is_outdated || facts.renewed.contains(name);
-            if facts.runs(name) && (facts.has_missed_rotation || facts.is_unfinished && was_changed)
+            let was_changed = is_redefined != is_outdated || facts.recreated_members.contains(name);
+            if facts.is_running(name)
+                && (facts.has_missed_rotation || facts.is_unfinished && was_changed)
             {
-                state.suspects.insert(name.to_owned());
+                state.suspect_members.insert(name.to_owned());
             }
             let mut containers = facts.containers.iter();
             if containers.any(|container| {
                 container.container.service == name && container.image != group.image.to_string()
             }) {
-                state.older.insert(group.component.to_string());
+                state.with_older_image.insert(group.component.to_string());
             }
         }
         state
@@ -244,13 +245,13 @@ impl State {
     }
 
     /// Whether a member runs, and has not said whether it serves.
-    pub(super) fn is_unanswered(&self, group: &str, member: &Instance) -> bool {
+    pub(super) fn is_readiness_unknown(&self, group: &str, member: &Instance) -> bool {
         let group = self.groups.get(group);
-        group.is_some_and(|group| group.unanswered.contains(member))
+        group.is_some_and(|group| group.readiness_unknown.contains(member))
     }
 
     /// Why the members of a host take no part; `None` if they do. Kubernetes also runs them on hosts that ssh does not reach.
-    pub(super) fn absence(&self, on: On, host: &str) -> Option<String> {
+    pub(super) fn absence_reason(&self, on: On, host: &str) -> Option<String> {
         let is_silent = on != On::K3s && self.holds.unreachable.contains_key(host);
         if is_silent || self.skipped_hosts.iter().any(|down| down == host) {
             return Some(format!("{host} is down"));
@@ -260,10 +261,14 @@ impl State {
     }
 }
 
-fn on_machines(plan: &Plan, observed: &Observed, leaders: &BTreeSet<String>) -> Cluster {
+fn observed_cluster(plan: &Plan, observed: &Observed, leaders: &BTreeSet<String>) -> Cluster {
     let mut cluster = Cluster::from_iter(checked_groups(plan).map(|workload| {
-        let entries = observed.lists.get(&workload.name).into_iter().flatten();
-        let voters = entries.filter(|entry| entry.votes);
+        let entries = observed
+            .member_lists
+            .get(&workload.name)
+            .into_iter()
+            .flatten();
+        let voters = entries.filter(|entry| entry.is_voter);
         let group = Group {
             voters: voters.map(|entry| observed.instance_of(entry)).collect(),
             ..Group::described(plan, workload)
@@ -272,7 +277,7 @@ fn on_machines(plan: &Plan, observed: &Observed, leaders: &BTreeSet<String>) -> 
     }));
     for (host, facts) in observed.machines() {
         let containers = facts.containers.iter().map(|made| &made.container.service);
-        for name in BTreeSet::from_iter(containers.chain(facts.before.services.keys())) {
+        for name in BTreeSet::from_iter(containers.chain(facts.running_services.services.keys())) {
             let Some(workload) = group_of(plan, name, host) else {
                 continue;
             };
@@ -290,11 +295,11 @@ fn on_machines(plan: &Plan, observed: &Observed, leaders: &BTreeSet<String>) -> 
             let is_ready = facts.is_ready(name) && !observed.drained.contains(name);
             let is_unanswered = facts.unready.get(name) == Some(&Readiness::Unknown)
                 && !observed.drained.contains(name);
-            let leads = facts.runs(name) && leaders.contains(name);
+            let leads = facts.is_running(name) && leaders.contains(name);
             for (set, is_in) in [
-                (&mut group.running, facts.runs(name)),
+                (&mut group.running, facts.is_running(name)),
                 (&mut group.ready, is_ready),
-                (&mut group.unanswered, is_unanswered),
+                (&mut group.readiness_unknown, is_unanswered),
                 (&mut group.primaries, leads),
                 (&mut group.with_data, facts.has_volumes(workload, &member)),
             ] {
@@ -317,7 +322,7 @@ pub(super) fn is_store(group: &Workload) -> bool {
 /// The groups that the checker follows: those that their components need to survive, and those with data to lose. As in
 /// `survives(…)`, a component that declares no condition needs all of its groups.
 pub(super) fn checked_groups(plan: &Plan) -> impl Iterator<Item = &Workload> {
-    let all = &plan.conditions;
+    let all = &plan.survival_conditions;
     let counted = BTreeSet::from_iter(all.iter().flat_map(|one| &one.of));
     plan.workloads.iter().filter(move |group| {
         let is_needed = group.members.iter().any(|one| counted.contains(&one.name))
@@ -338,7 +343,7 @@ impl Group {
             can_switch_over: workload.switchover.is_some(),
             is_application: workload.connections.is_some(),
             shards: shards(plan, workload),
-            preferred: preferred.map(ToString::to_string).collect(),
+            preferred_primaries: preferred.map(ToString::to_string).collect(),
             ..Self::default()
         }
     }

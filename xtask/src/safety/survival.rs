@@ -24,7 +24,7 @@ pub(crate) fn requirements<'p>(plan: &'p Plan, cluster: &Cluster) -> Vec<Require
         let place = (group.name.as_str(), member.host.as_str());
         (member.name.as_str(), place)
     }));
-    let counted = plan.conditions.iter().filter_map(|condition| {
+    let counted = plan.survival_conditions.iter().filter_map(|condition| {
         let mut members = BTreeMap::new();
         for name in &condition.of {
             members.insert(name.as_str(), *places.get(name.as_str())?);
@@ -45,7 +45,7 @@ pub(crate) fn requirements<'p>(plan: &'p Plan, cluster: &Cluster) -> Vec<Require
 /// The parts of a group of which its component needs one member each.
 pub(super) fn shards(plan: &Plan, group: &Workload) -> Vec<BTreeSet<String>> {
     let members = BTreeSet::from_iter(group.members.iter().map(|one| &one.name));
-    let parts = plan.conditions.iter().filter(|one| {
+    let parts = plan.survival_conditions.iter().filter(|one| {
         let is_part = one.of.iter().all(|name| members.contains(name));
         one.minimum == 1 && is_part && one.of.len() < members.len()
     });
@@ -57,14 +57,18 @@ pub(super) fn shards(plan: &Plan, group: &Workload) -> Vec<BTreeSet<String>> {
 
 impl Requirement<'_> {
     /// The outage that this effect would begin.
-    pub(super) fn broken_by(
+    pub(super) fn outage_caused_by(
         &self,
         cluster: &Cluster,
         stopped_primaries: &BTreeSet<&str>,
-        Effect { group, to, kind }: &Effect,
+        Effect {
+            group,
+            instance,
+            kind,
+        }: &Effect,
     ) -> Option<(Harm, String)> {
         let own = cluster.get(group)?;
-        if *kind != EffectKind::Stop || !own.running.contains(to) {
+        if *kind != EffectKind::Stop || !own.running.contains(instance) {
             return None;
         }
         let count = |without| match self.is_about_primaries(own) {
@@ -77,12 +81,12 @@ impl Requirement<'_> {
             minimum,
             ..
         } = self.condition;
-        let left = count(Some(to));
-        if left >= *minimum || count(None) < *minimum {
+        let remaining = count(Some(instance));
+        if remaining >= *minimum || count(None) < *minimum {
             return None;
         }
-        let place = self.members.get(to.member.as_str());
-        let host = place.map_or(to.host.as_str(), |(_, host)| host);
+        let place = self.members.get(instance.member.as_str());
+        let host = place.map_or(instance.host.as_str(), |(_, host)| host);
         let elsewhere = self.members.values().filter(|(_, other)| *other != host);
         let harm = if elsewhere.count() >= *minimum {
             Harm::Outage
@@ -90,14 +94,15 @@ impl Requirement<'_> {
             Harm::UnavoidableOutage
         };
         let needs = format!("{what} ({minimum} of {})", self.members.len());
-        let text = format!("outage: {component} needs {needs}, and has {left} without {to}");
+        let text =
+            format!("outage: {component} needs {needs}, and has {remaining} without {instance}");
         Some((harm, text))
     }
 
     /// A condition on the members that are meant to lead shards is met by whichever members lead them now.
     fn is_about_primaries(&self, group: &Group) -> bool {
         let mut members = self.members.keys();
-        !group.shards.is_empty() && members.all(|name| group.preferred.contains(*name))
+        !group.shards.is_empty() && members.all(|name| group.preferred_primaries.contains(*name))
     }
 
     /// A shard whose primary was not asked has one as long as a member runs.

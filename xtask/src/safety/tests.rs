@@ -47,7 +47,7 @@ fn harms(group: &Group, plan: &str) -> Vec<(usize, Harm)> {
             };
             stage.push(Effect {
                 group: "group".into(),
-                to: instance(words[1]),
+                instance: instance(words[1]),
                 kind,
             });
         }

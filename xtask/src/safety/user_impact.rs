@@ -8,12 +8,12 @@ use lurus_spec::targets::hosts::Hosts;
 
 use super::survival::requirements;
 use super::{State, replay_effects};
-use crate::changes::Disturbance;
-use crate::step::{EffectKind, Subject, Watch};
+use crate::changes::Disruption;
+use crate::step::{EffectKind, LeaderWatch, Subject};
 
 /// One clause for each kind of effect, the worst first; empty if users feel nothing.
-pub(crate) fn user_impact(plan: &Plan, disturbance: &Disturbance) -> Vec<String> {
-    let mut cluster = State::running(plan, |_, _| true, &BTreeSet::new()).groups;
+pub(crate) fn user_impact(plan: &Plan, disturbance: &Disruption) -> Vec<String> {
+    let mut cluster = State::assume_healthy(plan, |_, _| true, &BTreeSet::new()).groups;
     let restarted = plan
         .members()
         .filter(|(_, member)| disturbance.restarted.contains(member.name.as_str()));
@@ -32,7 +32,8 @@ pub(crate) fn user_impact(plan: &Plan, disturbance: &Disturbance) -> Vec<String>
     let mut paused = BTreeSet::from_iter(led.map(|(group, _)| &group.component));
     paused.retain(|component| {
         !down.contains(component)
-            && Watch::of(&Hosts, plan, component, true).is_some_and(|watch| watch.is_switchover())
+            && LeaderWatch::of(&Hosts, plan, component, true)
+                .is_some_and(|watch| watch.is_switchover())
     });
     let callers = callers(plan, &down);
     let [down, callers, paused] =

@@ -7,7 +7,7 @@ use lurus_spec::plan::Plan;
 use super::gates::Gates;
 use super::rules::Rules;
 use super::survival::{Requirement, requirements};
-use super::waivers::name_once;
+use super::waivers::dedup_waiver_notes;
 use super::{Cluster, Harm, Refusal, Risk, State, Violation, Waivers, replay, replay_effects};
 use crate::step::{Action, EffectKind, Stage};
 use crate::system::outcome::{Failure, refuse};
@@ -18,8 +18,8 @@ use crate::system::target::On;
 pub(crate) struct CheckedPlan {
     stages: Vec<Stage>,
     outages: BTreeSet<String>,
-    pub(super) before: Cluster,
-    after: State,
+    pub(super) cluster_before: Cluster,
+    state_after: State,
 }
 
 impl CheckedPlan {
@@ -33,8 +33,8 @@ impl CheckedPlan {
     }
 
     /// The cluster as it leaves it, against which the next phase is checked.
-    pub(crate) fn after(&self) -> State {
-        self.after.clone()
+    pub(crate) fn state_after(&self) -> State {
+        self.state_after.clone()
     }
 }
 
@@ -46,7 +46,7 @@ pub(crate) fn check(
     stages: Vec<Stage>,
     waivers: Waivers,
 ) -> Result<CheckedPlan, Failure> {
-    let (rules, before) = (
+    let (rules, cluster_before) = (
         Rules {
             plan,
             on,
@@ -55,42 +55,46 @@ pub(crate) fn check(
         state.groups.clone(),
     );
     let mut gates = Gates::new(&rules, &state, waivers);
-    let mut verdict = Verdict {
+    let mut checker = PlanChecker {
         rules: &rules,
         requirements: requirements(plan, &state.groups),
         waivers,
         refusals: Vec::new(),
         outages: BTreeSet::new(),
     };
-    let mut notes = waivers.decide(state.holds.unfinished())?;
-    notes.extend(waivers.sort_out(rules.may_drain_hosts(&state), &mut verdict.refusals));
+    let mut notes = waivers.ensure_waived(state.holds.unfinished())?;
+    notes.extend(waivers.partition_refusals(rules.drain_refusals(&state), &mut checker.refusals));
     notes.extend(state.unknown_roles.iter().filter_map(|member| {
         let fact = format!("{member} does not say whether it is the primary");
-        waivers.note(Risk::UnknownPrimary, &fact)
+        waivers.waiver_note(Risk::UnknownPrimary, &fact)
     }));
-    let mut checked = Vec::from_iter(gates.first(&state, &mut notes));
+    let mut checked = Vec::from_iter(gates.initial_check(&state, &mut notes));
     for (at, stage) in stages.iter().enumerate() {
         let (mut stage, stops) = (stage.clone(), rules.interruptions(stage));
-        let mut found = verdict.holds(&state, &stage);
-        found.extend(stops.iter().flat_map(|one| rules.may_stop(&state, one)));
+        let mut found = checker.hold_refusals(&state, &stage);
+        found.extend(
+            stops
+                .iter()
+                .flat_map(|one| rules.stop_refusals(&state, one)),
+        );
         stage
             .notes
-            .extend(waivers.sort_out(found, &mut verdict.refusals));
-        checked.extend(gates.before(&state, &stops, &mut stage.notes));
-        gates.fill(&state, at, &mut stage);
-        verdict.replay_undo(&state, &mut stage);
-        verdict.replay(&mut state, &mut stage);
-        gates.pass(&mut state, &stage);
-        checked.extend(stage.unfolded());
+            .extend(waivers.partition_refusals(found, &mut checker.refusals));
+        checked.extend(gates.check_before_stop(&state, &stops, &mut stage.notes));
+        gates.fill_checks(&state, at, &mut stage);
+        checker.replay_undo(&state, &mut stage);
+        checker.replay(&mut state, &mut stage);
+        gates.record_stage(&mut state, &stage);
+        checked.extend(stage.expand());
     }
-    refuse(verdict.refusals)?;
-    checked.retain(|stage| stage.steps.iter().any(|step| !step.is_blank_check()));
+    refuse(checker.refusals)?;
+    checked.retain(|stage| stage.steps.iter().any(|step| !step.is_placeholder_check()));
     if let Some(first) = checked.first_mut() {
         first.notes.splice(..0, notes);
     }
     let mut named = BTreeSet::new();
     for stage in &mut checked {
-        name_once(&mut stage.notes, &mut named);
+        dedup_waiver_notes(&mut stage.notes, &mut named);
     }
     let members = stages.iter().flat_map(|stage| &stage.restarts);
     let groups = members.filter_map(|name| plan.member(name));
@@ -99,13 +103,13 @@ pub(crate) fn check(
         .extend(groups.map(|(group, _)| group.component.to_string()));
     Ok(CheckedPlan {
         stages: checked,
-        outages: verdict.outages,
-        before,
-        after: state,
+        outages: checker.outages,
+        cluster_before,
+        state_after: state,
     })
 }
 
-struct Verdict<'a> {
+struct PlanChecker<'a> {
     rules: &'a Rules<'a>,
     requirements: Vec<Requirement<'a>>,
     waivers: Waivers,
@@ -113,12 +117,12 @@ struct Verdict<'a> {
     outages: BTreeSet<String>,
 }
 
-impl Verdict<'_> {
-    fn holds(&self, state: &State, stage: &Stage) -> Vec<Refusal> {
+impl PlanChecker<'_> {
+    fn hold_refusals(&self, state: &State, stage: &Stage) -> Vec<Refusal> {
         let mut found = Vec::new();
         for step in stage.steps.iter().chain(&stage.undo) {
             for effect in step.action.effects() {
-                found.extend(self.rules.may_touch(state, &step.action, &effect));
+                found.extend(self.rules.hold_refusals(state, &step.action, &effect));
             }
         }
         found
@@ -142,7 +146,7 @@ impl Verdict<'_> {
         for step in &stage.undo {
             // One step rolls its members back one at a time.
             let effects = step.action.effects();
-            let batches = effects.chunk_by(|one, next| one.to == next.to);
+            let batches = effects.chunk_by(|one, next| one.instance == next.instance);
             let batches = batches.map(<[_]>::to_vec);
             for violation in replay_effects(&mut groups, &self.requirements, batches) {
                 // An instance is rolled back because it does not serve.
@@ -189,7 +193,7 @@ impl Verdict<'_> {
                 return notes.extend(is_first.then_some(note));
             }
             Harm::UnavoidableOutage => return notes.push(text),
-            Harm::Outage if self.waivers.cover(Risk::Outage) => {
+            Harm::Outage if self.waivers.covers(Risk::Outage) => {
                 let fact = text.trim_start_matches("outage: ");
                 Refusal::new(Risk::Outage, fact, "")
             }
@@ -199,6 +203,9 @@ impl Verdict<'_> {
                 Refusal::new(Risk::Outage, at, advice)
             }
         };
-        notes.extend(self.waivers.sort_out([refusal], &mut self.refusals));
+        notes.extend(
+            self.waivers
+                .partition_refusals([refusal], &mut self.refusals),
+        );
     }
 }

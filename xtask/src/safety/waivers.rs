@@ -181,13 +181,13 @@ pub(crate) struct Waivers {
 
 impl From<Exception> for Waivers {
     fn from(exception: Exception) -> Self {
-        Self::default().and(exception)
+        Self::default().with_exception(exception)
     }
 }
 
 impl Waivers {
     /// Those that the operator has named.
-    pub(crate) fn named(risks: &[Risk]) -> Self {
+    pub(crate) fn for_risks(risks: &[Risk]) -> Self {
         Self {
             anyway: Risk::WAIVABLE.map(|risk| risks.contains(&risk)),
             exception: None,
@@ -196,70 +196,70 @@ impl Waivers {
 
     /// Those of a command line, with or without a bare `--anyway`.
     pub(crate) fn of(anyway: bool) -> Self {
-        Self::named(if anyway { &Risk::WAIVABLE } else { &[] })
+        Self::for_risks(if anyway { &Risk::WAIVABLE } else { &[] })
     }
 
-    pub(crate) fn and(self, exception: impl Into<Option<Exception>>) -> Self {
+    pub(crate) fn with_exception(self, exception: impl Into<Option<Exception>>) -> Self {
         Self {
             exception: exception.into().or(self.exception),
             ..self
         }
     }
 
-    pub(crate) fn cover(self, risk: Risk) -> bool {
+    pub(crate) fn covers(self, risk: Risk) -> bool {
         self.granted_by(risk).is_some()
     }
 
     /// The line of the plan that names an override; `None` if the risk is not waived.
-    pub(crate) fn note(self, risk: Risk, fact: &str) -> Option<String> {
+    pub(crate) fn waiver_note(self, risk: Risk, fact: &str) -> Option<String> {
         let (by, name) = (self.granted_by(risk)?, risk.name());
         Some(match risk == Risk::Outage && by != FLAG {
             // It reads like any other outage that the plan announces.
             true => format!("{name}: {fact}"),
-            false => format!("{by}{WAIVES}{name}: {fact}"),
+            false => format!("{by}{WAIVES_SEPARATOR}{name}: {fact}"),
         })
     }
 
     /// Fails with the refusals that are not waived. Returns the notes on the others.
-    pub(crate) fn decide(
+    pub(crate) fn ensure_waived(
         self,
         refusals: impl IntoIterator<Item = Refusal>,
     ) -> Result<Vec<String>, Failure> {
-        let mut left = Vec::new();
-        let notes = self.sort_out(refusals, &mut left);
-        refuse(left).map(|()| notes)
+        let mut unwaived = Vec::new();
+        let notes = self.partition_refusals(refusals, &mut unwaived);
+        refuse(unwaived).map(|()| notes)
     }
 
-    /// Returns the notes on the refusals that are waived, and adds the others to `left`.
-    pub(crate) fn sort_out(
+    /// Returns the notes on the refusals that are waived, and adds the others to `unwaived`.
+    pub(crate) fn partition_refusals(
         self,
         refusals: impl IntoIterator<Item = Refusal>,
-        left: &mut Vec<String>,
+        unwaived: &mut Vec<String>,
     ) -> Vec<String> {
         let mut notes = Vec::new();
         for refusal in refusals {
-            match self.note(refusal.risk, &refusal.fact) {
+            match self.waiver_note(refusal.risk, &refusal.fact) {
                 Some(note) => notes.push(note),
                 // A plan may stop a member several times.
-                None if left.contains(&refusal.to_string()) => {}
-                None => left.push(refusal.to_string()),
+                None if unwaived.contains(&refusal.to_string()) => {}
+                None => unwaived.push(refusal.to_string()),
             }
         }
         notes
     }
 
     fn granted_by(self, risk: Risk) -> Option<&'static str> {
-        let own = self.exception.map(Exception::risks);
-        let own = own.filter(|(_, risks)| risks.contains(&risk));
+        let exception_risks = self.exception.map(Exception::risks);
+        let exception_risks = exception_risks.filter(|(_, risks)| risks.contains(&risk));
         let flag = risk.index().filter(|at| self.anyway[*at]).map(|_| FLAG);
-        own.map(|(by, _)| by).or(flag)
+        exception_risks.map(|(by, _)| by).or(flag)
     }
 }
 
 const FLAG: &str = "`--anyway`";
-const WAIVES: &str = " waives ";
+const WAIVES_SEPARATOR: &str = " waives ";
 
 /// Drops the waivers that are among those `named` already.
-pub(super) fn name_once(notes: &mut Vec<String>, named: &mut BTreeSet<String>) {
-    notes.retain(|note| !note.contains(WAIVES) || named.insert(note.clone()));
+pub(super) fn dedup_waiver_notes(notes: &mut Vec<String>, named: &mut BTreeSet<String>) {
+    notes.retain(|note| !note.contains(WAIVES_SEPARATOR) || named.insert(note.clone()));
 }

@@ -4,7 +4,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 
 use super::file::{parent, read, write_private, write_private_bytes};
-use super::provided::{FOLDER, make_private};
+use super::provided::{FOLDER, create_private_dir};
 use crate::system::outcome::Failure;
 
 /// The backup of one run. Its folder is created when the first file needs it.
@@ -48,13 +48,13 @@ impl Backup {
         if read(path)?.is_some_and(|before| before != text) {
             self.copy(path)?;
         }
-        make_private(&self.cluster.join(FOLDER), parent(path))?;
+        create_private_dir(&self.cluster.join(FOLDER), parent(path))?;
         write_private(path, text).map(drop)
     }
 
     fn destination(&self, path: &Utf8Path) -> Result<Utf8PathBuf, Failure> {
-        let place = self.folder.join(path.strip_prefix(&self.cluster)?);
-        make_private(&self.cluster.join(FOLDER), parent(&place))?;
-        Ok(place)
+        let destination_path = self.folder.join(path.strip_prefix(&self.cluster)?);
+        create_private_dir(&self.cluster.join(FOLDER), parent(&destination_path))?;
+        Ok(destination_path)
     }
 }

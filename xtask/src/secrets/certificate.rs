@@ -26,9 +26,9 @@ use x509_cert::spki::SubjectPublicKeyInfoOwned as PublicKey;
 use crate::system::environment;
 
 /// A certificate that expires in fewer days than this gets a warning.
-pub(super) const SOON: i64 = 30;
+pub(super) const EXPIRY_WARNING_DAYS: i64 = 30;
 
-pub(crate) const DAY: i64 = 24 * 60 * 60;
+pub(crate) const SECONDS_PER_DAY: i64 = 24 * 60 * 60;
 
 /// One of the two files, with its name for messages.
 #[derive(Clone, Copy)]
@@ -41,7 +41,7 @@ pub(super) struct File<'f> {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Inspection {
     /// The reasons why no server can work with it.
-    pub(super) refused: Vec<String>,
+    pub(super) errors: Vec<String>,
     /// Problems that do not keep a server from starting.
     pub(super) warnings: Vec<String>,
     /// The date on which it expires.
@@ -88,11 +88,11 @@ pub(crate) fn now() -> i64 {
 }
 
 /// The certificates in a file, at least one; otherwise what is wrong with it.
-pub(super) fn all(file: File<'_>) -> Result<Vec<Certificate>, String> {
-    let blocks = blocks(file, "x509")?;
+pub(super) fn parse_certificates(file: File<'_>) -> Result<Vec<Certificate>, String> {
+    let blocks = require_pem_blocks(file, "x509")?;
     let blocks = blocks.iter().filter(|one| one.tag.ends_with("CERTIFICATE"));
     match blocks.map(Certificate::read).collect::<Option<Vec<_>>>() {
-        None => Err(damaged("a certificate", file.name)),
+        None => Err(damaged_message("a certificate", file.name)),
         Some(all) if all.is_empty() => Err(format!("{} contains no certificate", file.name)),
         Some(all) => Ok(all),
     }
@@ -108,18 +108,18 @@ pub(super) fn inspect_certificate(
     names: &[&str],
     now: i64,
 ) -> io::Result<Inspection> {
-    let mut looked = Inspection::default();
-    let mut refuse = |why| looked.refused.push(why);
-    let blocks = blocks(chain, "x509").map_err(&mut refuse).ok();
-    let key_block = private(key).map_err(&mut refuse).ok();
+    let mut inspection = Inspection::default();
+    let mut refuse = |why| inspection.errors.push(why);
+    let blocks = require_pem_blocks(chain, "x509").map_err(&mut refuse).ok();
+    let key_block = private_key(key).map_err(&mut refuse).ok();
     let Some(blocks) = blocks else {
-        return Ok(looked);
+        return Ok(inspection);
     };
     let mut certificates = Vec::new();
     for block in blocks.iter().filter(|one| one.tag.ends_with("CERTIFICATE")) {
         match Certificate::read(block) {
             Some(certificate) => certificates.push(certificate),
-            None => refuse(damaged("a certificate", chain.name)),
+            None => refuse(damaged_message("a certificate", chain.name)),
         }
     }
     let Some(first) = certificates.first() else {
@@ -127,7 +127,7 @@ pub(super) fn inspect_certificate(
             "{} contains no certificate: was it mixed up with {}?",
             chain.name, key.name
         ));
-        return Ok(looked);
+        return Ok(inspection);
     };
     for one in &certificates {
         let (subject, name) = (&one.subject, chain.name);
@@ -145,7 +145,8 @@ pub(super) fn inspect_certificate(
     }
     if let Some(block) = key_block {
         let public = openssl(&["pkey", "-pubout", "-passin", "pass:"], &block.text)?;
-        let public = public.and_then(|pem| PublicKey::from_der(&read(&pem).first()?.der()?).ok());
+        let public =
+            public.and_then(|pem| PublicKey::from_der(&parse_pem(&pem).first()?.der()?).ok());
         let owner = |public: PublicKey| {
             let key = public.subject_public_key.raw_bytes();
             certificates.iter().position(|one| one.key == key)
@@ -160,7 +161,7 @@ pub(super) fn inspect_certificate(
                 "{} belongs to another certificate than {}: use the key that this certificate was requested with",
                 key.name, chain.name
             )),
-            None => refuse(damaged("the private key", key.name)),
+            None => refuse(damaged_message("the private key", key.name)),
         }
     }
     let missing = names.iter().copied();
@@ -173,15 +174,17 @@ pub(super) fn inspect_certificate(
         };
         let why = format!("it is for {pattern}, and not for {}", missing.join(", "));
         if missing.len() == names.len() {
-            looked.refused.push(why);
+            inspection.errors.push(why);
         } else {
-            looked.warnings.push(why);
+            inspection.warnings.push(why);
         }
     }
-    looked.warnings.extend(unsigned(&certificates, chain.name));
-    looked.warnings.extend(first.time(now));
-    looked.expires_on = Some(first.expires_at.day.clone());
-    Ok(looked)
+    inspection
+        .warnings
+        .extend(chain_gap(&certificates, chain.name));
+    inspection.warnings.extend(first.time(now));
+    inspection.expires_on = Some(first.expires_at.day.clone());
+    Ok(inspection)
 }
 
 /// A key in words, if it is below security level 2, the default of OpenSSL.
@@ -236,13 +239,13 @@ fn server_name(entry: &GeneralName) -> Option<String> {
     Some(v4.or(v6).ok()?.to_string())
 }
 
-fn damaged(what: &str, name: &str) -> String {
+fn damaged_message(what: &str, name: &str) -> String {
     format!("{what} in {name} is damaged: copy the file again")
 }
 
 impl Certificate {
     /// `None` if the block is no certificate.
-    fn read(block: &Block) -> Option<Self> {
+    fn read(block: &PemBlock) -> Option<Self> {
         // Servers accept what RFC 5280 forbids, such as long serial numbers. A `TRUSTED CERTIFICATE` has more after its end.
         let (certificate, _) = CertificateInner::<Raw>::from_der_partial(&block.der()?).ok()?;
         let fields = certificate.tbs_certificate();
@@ -274,8 +277,9 @@ impl Certificate {
                 .iter()
                 .any(|other| server_name(other) == server_name(address))
         };
-        let time =
-            |time: x509_cert::time::Time| Time::at(time.to_unix_duration().as_secs().cast_signed());
+        let time = |time: x509_cert::time::Time| {
+            Time::from_seconds(time.to_unix_duration().as_secs().cast_signed())
+        };
         let key = fields.subject_public_key_info();
         Some(Self {
             pem: block.text.clone(),
@@ -306,7 +310,7 @@ impl Certificate {
     /// What its owner should know about its time.
     fn time(&self, now: i64) -> Option<String> {
         let (first, last) = (&self.not_before.day, &self.expires_at.day);
-        let days = (self.expires_at.seconds - now).div_euclid(DAY);
+        let days = (self.expires_at.seconds - now).div_euclid(SECONDS_PER_DAY);
         if self.not_before.seconds > now {
             Some(format!(
                 "it is not valid before {first}: clients reject it until then"
@@ -315,7 +319,7 @@ impl Certificate {
             Some(format!(
                 "the certificate expired on {last}: clients reject it"
             ))
-        } else if days < SOON {
+        } else if days < EXPIRY_WARNING_DAYS {
             let within = match days {
                 0 => "a day".to_owned(),
                 days => format!("{} days", days + 1),
@@ -332,12 +336,12 @@ impl Time {
     const EPOCH: DateTime = datetime(1970, 1, 1, 0, 0, 0, 0);
 
     /// `2026-12-31 23:59 UTC`
-    pub(crate) fn minute(seconds: i64) -> String {
+    pub(crate) fn format_minute(seconds: i64) -> String {
         Self::in_utc(seconds).strftime("%F %R UTC").to_string()
     }
 
     /// As a certificate has it: `261231235959Z`, and from 2050 on with the century.
-    pub(super) fn stamp(seconds: i64) -> String {
+    pub(super) fn format_asn1(seconds: i64) -> String {
         let time = Self::in_utc(seconds);
         let stamp = time.strftime("%Y%m%d%H%M%SZ").to_string();
         stamp[if time.year() < 2050 { 2 } else { 0 }..].to_owned()
@@ -347,7 +351,7 @@ impl Time {
         Self::EPOCH.saturating_add(SignedDuration::from_secs(seconds))
     }
 
-    fn at(seconds: i64) -> Self {
+    fn from_seconds(seconds: i64) -> Self {
         let day = Self::in_utc(seconds).date().to_string();
         Self { day, seconds }
     }
@@ -356,8 +360,8 @@ impl Time {
 /// Gives this text to `openssl`; returns what it prints, or `None` if it refuses the text.
 fn openssl(arguments: &[&str], text: &str) -> io::Result<Option<String>> {
     // One command reads the same key dozens of times.
-    static ANSWERS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
-    let answers = || ANSWERS.lock().unwrap_or_else(PoisonError::into_inner);
+    static OUTPUT_CACHE: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
+    let answers = || OUTPUT_CACHE.lock().unwrap_or_else(PoisonError::into_inner);
     let question = digest(format!("{arguments:?}{text}").as_bytes());
     if let Some(printed) = answers().get(&question) {
         return Ok(Some(printed.clone()));
@@ -382,14 +386,14 @@ fn openssl(arguments: &[&str], text: &str) -> io::Result<Option<String>> {
 }
 
 /// A part of a PEM file.
-struct Block {
+struct PemBlock {
     /// `CERTIFICATE`
     tag: String,
     /// The whole part, with its first and last line.
     text: String,
 }
 
-impl Block {
+impl PemBlock {
     fn der(&self) -> Option<Vec<u8>> {
         let lines = self.text.lines().filter(|line| !line.starts_with("-----"));
         BASE64_STANDARD
@@ -399,14 +403,14 @@ impl Block {
 }
 
 /// The complete parts of a PEM file.
-fn read(text: &str) -> Vec<Block> {
+fn parse_pem(text: &str) -> Vec<PemBlock> {
     let mut blocks = Vec::new();
-    let mut open: Option<Block> = None;
+    let mut open: Option<PemBlock> = None;
     for line in text.lines().map(str::trim_end) {
         let tag = |word: &str| line.strip_circumfix(word, "-----");
         if let Some(tag) = tag("-----BEGIN ") {
             let (tag, text) = (tag.to_owned(), String::new());
-            open = Some(Block { tag, text });
+            open = Some(PemBlock { tag, text });
         }
         if let Some(block) = &mut open {
             block.text += line;
@@ -420,7 +424,7 @@ fn read(text: &str) -> Vec<Block> {
 }
 
 /// The parts of a PEM file. Otherwise an error that says what the file contains and how to convert it.
-fn blocks(file: File<'_>, kind: &str) -> Result<Vec<Block>, String> {
+fn require_pem_blocks(file: File<'_>, kind: &str) -> Result<Vec<PemBlock>, String> {
     let File { name, bytes } = file;
     if bytes.starts_with(b"\xff\xfe") || bytes.starts_with(b"\xfe\xff") {
         return Err(format!(
@@ -440,15 +444,15 @@ fn blocks(file: File<'_>, kind: &str) -> Result<Vec<Block>, String> {
         ));
     }
     let text = String::from_utf8_lossy(bytes);
-    let blocks = read(&text);
+    let blocks = parse_pem(&text);
     if blocks.is_empty() {
         return Err(format!(
             "{name} is not a complete PEM file: it needs lines from `-----BEGIN …-----` to `-----END …-----`"
         ));
     }
     // A server refuses the whole file if one of its parts lacks an end.
-    let begun = text.lines().filter(|line| line.starts_with("-----BEGIN "));
-    if begun.count() > blocks.len() {
+    let begin_lines = text.lines().filter(|line| line.starts_with("-----BEGIN "));
+    if begin_lines.count() > blocks.len() {
         return Err(format!(
             "{name} is cut off: a `-----BEGIN …-----` has no matching `-----END …-----` on a line of its own; copy the file again"
         ));
@@ -462,9 +466,9 @@ fn blocks(file: File<'_>, kind: &str) -> Result<Vec<Block>, String> {
 }
 
 /// The private key in a file.
-fn private(file: File<'_>) -> Result<Block, String> {
+fn private_key(file: File<'_>) -> Result<PemBlock, String> {
     let name = file.name;
-    let mut blocks = blocks(file, "pkey")?.into_iter();
+    let mut blocks = require_pem_blocks(file, "pkey")?.into_iter();
     let key = blocks.find(|block| block.tag.ends_with("PRIVATE KEY"));
     let key = key.ok_or_else(|| format!("{name} has no private key in it"))?;
     if key.tag.starts_with("ENCRYPTED") || key.text.contains("\nDEK-Info:") {
@@ -477,16 +481,18 @@ fn private(file: File<'_>) -> Result<Block, String> {
 
 /// Whether a name of a certificate covers this one: `*.example.com` covers one more label, and does not cover `example.com`.
 pub(super) fn covers(own: &str, name: &str) -> bool {
-    let behind = |name: &str| {
+    let parent_domain = |name: &str| {
         name.split_once('.')
-            .map(|(_, behind)| behind.to_lowercase())
+            .map(|(_, parent_domain)| parent_domain.to_lowercase())
     };
     own.eq_ignore_ascii_case(name)
-        || (own.starts_with("*.") && !name.starts_with("*.") && behind(own) == behind(name))
+        || (own.starts_with("*.")
+            && !name.starts_with("*.")
+            && parent_domain(own) == parent_domain(name))
 }
 
 /// The gap in the chain between the certificate and an authority that clients trust.
-fn unsigned(certificates: &[Certificate], name: &str) -> Option<String> {
+fn chain_gap(certificates: &[Certificate], name: &str) -> Option<String> {
     let mut last = certificates.first()?;
     if last.issuer == last.subject {
         return Some("it is self-signed: only clients that have a copy of it trust it".to_owned());

@@ -25,7 +25,7 @@ enum Reader {
 
 /// The content of a copy.
 #[derive(Debug, Default)]
-pub(super) struct Copy {
+pub(super) struct SecretsCopy {
     reader: Reader,
     variables: Variables,
 }
@@ -34,8 +34,8 @@ pub(super) struct Copy {
 type Variables = BTreeMap<String, (String, SecretEncoding)>;
 
 /// The copies by folder, as each target reads them.
-pub(super) fn required_copies(compiled: &Compiled) -> BTreeMap<String, Copy> {
-    let mut wanted: BTreeMap<String, Copy> = BTreeMap::new();
+pub(super) fn required_copies(compiled: &Compiled) -> BTreeMap<String, SecretsCopy> {
+    let mut wanted: BTreeMap<String, SecretsCopy> = BTreeMap::new();
     for target in TARGETS {
         let Some(plan) = compiled.plans.get(target.name()) else {
             continue;
@@ -55,7 +55,7 @@ pub(super) fn required_copies(compiled: &Compiled) -> BTreeMap<String, Copy> {
             }
         };
         let variables = all_variables(plan);
-        wanted.insert(target.name().to_owned(), Copy { reader, variables });
+        wanted.insert(target.name().to_owned(), SecretsCopy { reader, variables });
     }
     wanted
 }
@@ -71,9 +71,9 @@ fn all_variables(plan: &Plan) -> Variables {
 
 fn variables<'p>(secrets: impl Iterator<Item = (&'p SecretName, SecretEncoding)>) -> Variables {
     secrets
-        .map(|(name, spelling)| {
-            let variable = spelling.variable(name).to_string();
-            (variable, (name.env_name().to_string(), spelling))
+        .map(|(name, escaping)| {
+            let variable = escaping.variable(name).to_string();
+            (variable, (name.env_name().to_string(), escaping))
         })
         .collect()
 }
@@ -81,28 +81,28 @@ fn variables<'p>(secrets: impl Iterator<Item = (&'p SecretName, SecretEncoding)>
 /// The name and the value of the secret in a line of a host's copy. The host may run another commit, so a variable that no copy has is
 /// taken for a secret's own.
 pub(super) fn parse_line(
-    copies: &BTreeMap<String, Copy>,
+    copies: &BTreeMap<String, SecretsCopy>,
     variable: &str,
     line: &str,
 ) -> (String, String) {
-    let value = unquoted(line);
+    let value = unquote_env_value(line);
     match copies
         .values()
         .find_map(|copy| copy.variables.get(variable))
     {
-        Some((secret, spelling)) => (secret.clone(), unescape(&value, *spelling)),
+        Some((secret, escaping)) => (secret.clone(), unescape(&value, *escaping)),
         None => (variable.to_owned(), value),
     }
 }
 
-impl Copy {
+impl SecretsCopy {
     /// The names of the secrets in it.
     pub(super) fn secrets(&self) -> impl Iterator<Item = &String> {
         self.variables.values().map(|(secret, _)| secret)
     }
 
     /// The secrets that these lines have no variable for.
-    pub(super) fn missing<'c>(
+    pub(super) fn missing_secrets<'c>(
         &'c self,
         lines: &'c StoreEntries,
     ) -> impl Iterator<Item = &'c String> {
@@ -113,22 +113,22 @@ impl Copy {
 
     /// The lines of the copy. A secret without a value is left out, so that the program that needs it refuses to start.
     pub(super) fn text(&self, values: &BTreeMap<String, String>) -> String {
-        self.text_after(&StoreEntries::new(), values, |_| false)
+        self.updated_text(&StoreEntries::new(), values, |_| false)
     }
 
     /// The lines of the copy, which had these lines before. Secrets that are held keep theirs.
-    pub(super) fn text_after(
+    pub(super) fn updated_text(
         &self,
         before: &StoreEntries,
         values: &BTreeMap<String, String>,
-        is_held: impl Fn(&str) -> bool,
+        is_pinned: impl Fn(&str) -> bool,
     ) -> String {
         let mut text = String::new();
-        for (variable, (secret, spelling)) in &self.variables {
-            let held = before.get(variable).filter(|_| is_held(secret));
-            let held = held.map(|(line, _)| line.clone());
-            let now = || Some(self.line(values.get(secret)?, *spelling));
-            if let Some(line) = held.or_else(now) {
+        for (variable, (secret, escaping)) in &self.variables {
+            let pinned = before.get(variable).filter(|_| is_pinned(secret));
+            let pinned = pinned.map(|(line, _)| line.clone());
+            let now = || Some(self.line(values.get(secret)?, *escaping));
+            if let Some(line) = pinned.or_else(now) {
                 text += &format!("{variable}={line}\n");
             }
         }
@@ -136,56 +136,56 @@ impl Copy {
     }
 
     /// The secrets that had other values in these lines, with the values that they had.
-    pub(super) fn others(
+    pub(super) fn differing_values(
         &self,
         before: &StoreEntries,
         values: &BTreeMap<String, String>,
     ) -> BTreeMap<String, String> {
         let mut others = BTreeMap::new();
-        for (variable, (secret, spelling)) in &self.variables {
+        for (variable, (secret, escaping)) in &self.variables {
             let now = values.get(secret);
-            let now = now.map(|value| self.line(value, *spelling));
+            let now = now.map(|value| self.line(value, *escaping));
             if let (Some((line, _)), Some(now)) = (before.get(variable), now)
                 && *line != now
             {
                 let value = match self.reader {
-                    Reader::Compose => unquoted(line),
+                    Reader::Compose => unquote_env_value(line),
                     Reader::Kubectl => line.clone(),
                 };
-                others.insert(secret.clone(), unescape(&value, *spelling));
+                others.insert(secret.clone(), unescape(&value, *escaping));
             }
         }
         others
     }
 
     /// A value as the reader of the copy needs it.
-    fn line(&self, value: &str, spelling: SecretEncoding) -> String {
-        let value = escape(value, spelling);
+    fn line(&self, value: &str, escaping: SecretEncoding) -> String {
+        let value = escape(value, escaping);
         match self.reader {
-            Reader::Compose => quoted(&value),
+            Reader::Compose => quote_env_value(&value),
             Reader::Kubectl => value,
         }
     }
 }
 
 /// A value, escaped for the text that contains it.
-pub(super) fn escape(value: &str, spelling: SecretEncoding) -> String {
-    match spelling {
+pub(super) fn escape(value: &str, escaping: SecretEncoding) -> String {
+    match escaping {
         SecretEncoding::Plain => value.to_owned(),
-        SecretEncoding::InUrl => utf8_percent_encode(value, RESERVED).to_string(),
+        SecretEncoding::InUrl => utf8_percent_encode(value, URL_RESERVED).to_string(),
     }
 }
 
 /// The value that was escaped for such a text.
-fn unescape(text: &str, spelling: SecretEncoding) -> String {
-    match spelling {
+fn unescape(text: &str, escaping: SecretEncoding) -> String {
+    match escaping {
         SecretEncoding::Plain => text.to_owned(),
         SecretEncoding::InUrl => percent_decode_str(text).decode_utf8_lossy().into_owned(),
     }
 }
 
 /// What a URL may not contain as it is.
-const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
+const URL_RESERVED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'.')
     .remove(b'_')
     .remove(b'~')
@@ -201,7 +201,7 @@ pub(super) fn is_safe_byte(byte: u8) -> bool {
 /// Releases of compose differ in how they read a backslash before a quote. All of them read text in single quotes unchanged,
 /// if it contains no single quote and does not end with a backslash. All other values are put in double quotes. There, an
 /// empty variable separates a backslash at the end from the closing quote.
-fn quoted(value: &str) -> String {
+fn quote_env_value(value: &str) -> String {
     if value.bytes().all(is_safe_byte) {
         return value.to_owned();
     }
@@ -222,8 +222,8 @@ fn quoted(value: &str) -> String {
     text
 }
 
-/// The value that [`quoted`] wrote.
-fn unquoted(text: &str) -> String {
+/// The value that [`quote_env_value`] wrote.
+fn unquote_env_value(text: &str) -> String {
     let inside = |quote: char| text.strip_circumfix(quote, quote);
     if let Some(value) = inside('\'') {
         return value.to_owned();
@@ -249,7 +249,7 @@ mod tests {
     use std::collections::BTreeSet;
     use std::process::Command;
 
-    use super::super::key_format::random;
+    use super::super::key_format::random_value;
     use super::*;
 
     const NASTY: &[&str] = &[
@@ -308,9 +308,9 @@ mod tests {
     #[test]
     fn compose_and_shells_read_the_value_that_was_given() {
         for value in NASTY {
-            let text = quoted(value);
+            let text = quote_env_value(value);
             assert_eq!(read_by_compose(&text), *value, "{text}");
-            assert_eq!(unquoted(&text), *value, "{text}");
+            assert_eq!(unquote_env_value(&text), *value, "{text}");
             let script = format!("VALUE={text}\nprintf %s \"$VALUE\"");
             let output = Command::new("sh").args(["-uc", &script]).output().unwrap();
             assert_eq!(String::from_utf8_lossy(&output.stdout), *value, "{text}");
@@ -333,17 +333,20 @@ mod tests {
             assert_eq!(unescape(&escaped, SecretEncoding::InUrl), *value);
         }
         // Generated values are the same text everywhere, as in all running clusters.
-        let made = random(None).unwrap();
+        let made = random_value(None).unwrap();
         assert_eq!(
-            (quoted(&made), super::escape(&made, SecretEncoding::InUrl)),
+            (
+                quote_env_value(&made),
+                super::escape(&made, SecretEncoding::InUrl)
+            ),
             (made.clone(), made)
         );
     }
 
     #[test]
     fn a_secret_that_is_held_keeps_its_line() {
-        let variables = |secret: &str, spelling| (secret.to_owned(), spelling);
-        let copy = Copy {
+        let variables = |secret: &str, escaping| (secret.to_owned(), escaping);
+        let copy = SecretsCopy {
             reader: Reader::Compose,
             variables: BTreeMap::from([
                 ("A".to_owned(), variables("A", SecretEncoding::Plain)),
@@ -358,11 +361,11 @@ mod tests {
         };
         let (old, new) = (values(["it's", "a/b", "c"]), values(["1", "2", "c"]));
         let before = super::super::store::parse(&copy.text(&old)).0;
-        let others = copy.others(&before, &new);
+        let others = copy.differing_values(&before, &new);
         let names: BTreeSet<&str> = others.keys().map(String::as_str).collect();
         assert_eq!(names, BTreeSet::from(["A", "B"]));
         assert!(others.iter().all(|(name, value)| old[name] == *value));
-        let text = copy.text_after(&before, &new, |secret| secret == "B");
+        let text = copy.updated_text(&before, &new, |secret| secret == "B");
         assert_eq!(text, "A=1\nB_IN_URL='a%2Fb'\nC=c\n");
     }
 }

@@ -14,7 +14,7 @@ use crate::system::outcome::Failure;
 use crate::system::terminal::eprint;
 
 /// The cluster of this name. Which secrets it has, and who reads them, follows from its description.
-pub(crate) fn compiled(
+pub(crate) fn compile_cluster(
     workspace: &Workspace,
     cluster: &str,
 ) -> Result<description::Description, Failure> {
@@ -29,17 +29,17 @@ pub(crate) fn compiled(
 }
 
 /// The secrets of one store, by the name of their variable.
-pub(super) fn declared(compiled: &Compiled, scope: Scope) -> BTreeMap<String, &Secret> {
+pub(super) fn declared_secrets(compiled: &Compiled, scope: Scope) -> BTreeMap<String, &Secret> {
     let all = scope.plans(compiled).flat_map(|plan| &plan.secrets);
     all.map(|secret| (secret.name.env_name().to_string(), secret))
         .collect()
 }
 
 /// The secrets that data keeps, or that have steps of their own for a change, by the name of their variable.
-pub(super) fn stepwise(compiled: &Compiled) -> BTreeSet<String> {
+pub(super) fn stepwise_secrets(compiled: &Compiled) -> BTreeSet<String> {
     let plans = || compiled.plans.values();
     let in_data = plans().flat_map(|plan| &plan.secrets);
-    let in_data = in_data.filter(|secret| secret.in_data);
+    let in_data = in_data.filter(|secret| secret.is_stored_in_data);
     let in_data = in_data.map(|secret| &secret.name);
     let with_steps = plans().flat_map(|plan| plan.rotations.keys());
     let all = in_data.chain(with_steps);
@@ -47,7 +47,7 @@ pub(super) fn stepwise(compiled: &Compiled) -> BTreeSet<String> {
 }
 
 /// The secrets whose values are parts of URLs, by the name of their variable.
-pub(super) fn in_urls(compiled: &Compiled) -> BTreeSet<String> {
+pub(super) fn secrets_in_urls(compiled: &Compiled) -> BTreeSet<String> {
     let workloads = compiled.plans.values().flat_map(|plan| &plan.workloads);
     let texts = workloads.flat_map(|workload| workload.env.values());
     let is_url = |piece: &Piece| matches!(piece, Piece::Literal(text) if text.contains("://"));
@@ -59,10 +59,10 @@ pub(super) fn in_urls(compiled: &Compiled) -> BTreeSet<String> {
 }
 
 /// Why a secret cannot get a new value while there is data; `None` if it can.
-pub(crate) fn obstacle(plan: &Plan, secret: &Secret) -> Option<String> {
+pub(crate) fn rotation_blocker(plan: &Plan, secret: &Secret) -> Option<String> {
     match plan.rotations.get(&secret.name) {
-        Some(rotation) if rotation.steps.is_empty() => Some(rotation.explains.to_string()),
-        None if secret.in_data => Some(format!(
+        Some(rotation) if rotation.steps.is_empty() => Some(rotation.explanation.to_string()),
+        None if secret.is_stored_in_data => Some(format!(
             "{} keeps it in its data, and Lurus does not know how to change it there.",
             secret.owner
         )),
@@ -71,14 +71,14 @@ pub(crate) fn obstacle(plan: &Plan, secret: &Secret) -> Option<String> {
 }
 
 /// Whether an application may have encrypted stored data with a secret.
-pub(super) fn is_key(plan: &Plan, secret: &Secret) -> bool {
+pub(super) fn is_encryption_key(plan: &Plan, secret: &Secret) -> bool {
     let keys = &plan.data_secrets.keys;
     keys.contains(secret.name.env_name().as_str())
 }
 
 /// The secrets whose new values a rollout to hosts deploys: a third party has issued them, so members need only a restart.
-pub(super) fn by_rollout(compiled: &Compiled) -> BTreeSet<String> {
-    let (plan, stepwise) = (compiled.plans.get(Hosts.name()), stepwise(compiled));
+pub(super) fn deployed_by_rollout(compiled: &Compiled) -> BTreeSet<String> {
+    let (plan, stepwise) = (compiled.plans.get(Hosts.name()), stepwise_secrets(compiled));
     let secrets = plan.into_iter().flat_map(|plan| {
         plan.secrets
             .iter()

@@ -10,24 +10,24 @@ use fs_err as fs;
 use lurus_spec::Compiled;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Content, Plan, Platform as _, Tls};
-use lurus_spec::targets::compose::answers;
+use lurus_spec::targets::compose::parse_outputs;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::advice::fetch_command;
 use super::backup::Backup;
-use super::distribute::copy;
+use super::distribute::write_copies;
 use super::file::{read, write_private};
-use super::guard::{self, unfinished};
+use super::guard::{self, unfinished_changes};
 use super::hosts::{self, RunQuery, Unreachable};
 use super::provided::{self, FOLDER};
 use super::scope::{Scope, target_of};
-use super::tls::{self, Fetched, Store};
+use super::tls::{self, FetchedTls, Store};
 use super::{copies, store};
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
-use crate::system::remote::each;
-use crate::system::terminal::{SUCCESS, WARNING, count, eprint, print};
+use crate::system::remote::parallel_map;
+use crate::system::terminal::{SUCCESS, WARNING, eprint, pluralize, print};
 
 /// Something that hosts have, and on which all that have it must agree.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,7 +44,7 @@ enum Item {
 
 impl Item {
     /// What a file in a host's folder is; `None` if it is not fetched.
-    fn at(path: &str) -> Option<Self> {
+    fn from_path(path: &str) -> Option<Self> {
         let is_known = |name: &str, file: &str| {
             name.parse::<Name>().is_ok() && [Content::CHAIN, Content::KEY].contains(&file)
         };
@@ -73,7 +73,7 @@ pub(super) fn fetch(
     workspace: &Workspace,
     compiled: &Compiled,
     unreachable: Unreachable,
-    ask: &RunQuery<'_>,
+    run_query: &RunQuery<'_>,
 ) -> Result<(), Failure> {
     let cluster = &compiled.name;
     let Some(plan) = compiled.plans.get(Hosts.name()) else {
@@ -81,25 +81,29 @@ pub(super) fn fetch(
             "{cluster} is not described for hosts: copy its secrets from the machine that has them"
         )));
     };
-    if let Some((what, command)) = unfinished(workspace, compiled, Scope::Deployed)?.pop_first() {
+    if let Some((what, command)) =
+        unfinished_changes(workspace, compiled, Scope::Deployed)?.pop_first()
+    {
         return Err(Failure::Machine(format!(
             "nothing was fetched, because the rotation of {what} is unfinished in this clone: first run `{command}`"
         )));
     }
-    let hosts = hosts::names(plan);
-    let (mut had, mut silent) = (Vec::new(), BTreeMap::new());
-    let answers = each(&hosts, |host| items(compiled, plan, host, ask));
+    let hosts = hosts::host_names(plan);
+    let (mut had, mut unresponsive) = (Vec::new(), BTreeMap::new());
+    let answers = parallel_map(&hosts, |host| {
+        read_host_items(compiled, plan, host, run_query)
+    });
     for (host, answer) in hosts.into_iter().zip(answers) {
         match answer {
             Ok(items) => had.push((host, items)),
-            Err(why) => drop(silent.insert(host, why)),
+            Err(why) => drop(unresponsive.insert(host, why)),
         }
     }
-    if !silent.is_empty() && (unreachable == Unreachable::Refused || had.is_empty()) {
-        let lines = silent
+    if !unresponsive.is_empty() && (unreachable == Unreachable::Refused || had.is_empty()) {
+        let lines = unresponsive
             .iter()
             .map(|(host, why)| format!("\n  {host}: {why}"));
-        let then = match had.is_empty() {
+        let next_step = match had.is_empty() {
             true => String::new(),
             false => format!(
                 "\nif they are down, run `{} --ignore-unreachable`",
@@ -107,12 +111,12 @@ pub(super) fn fetch(
             ),
         };
         return Err(Failure::Machine(format!(
-            "nothing was fetched, because some hosts cannot be read:{}{then}",
+            "nothing was fetched, because some hosts cannot be read:{}{next_step}",
             lines.collect::<String>()
         )));
     }
-    let items = agreed(cluster, had)?;
-    ensure_complete(workspace, compiled, &items, silent.into_keys())?;
+    let items = merge_host_items(cluster, had)?;
+    ensure_complete(workspace, compiled, &items, unresponsive.into_keys())?;
     if items.is_empty() {
         return Err(Failure::Machine(format!(
             "no host has secrets of {cluster}; if it has never run, `cargo xtask secrets {cluster}` creates them"
@@ -122,23 +126,25 @@ pub(super) fn fetch(
 }
 
 /// What a host has, or why that is not known.
-fn items(
+fn read_host_items(
     compiled: &Compiled,
     plan: &Plan,
     host: &str,
-    ask: &RunQuery<'_>,
+    run_query: &RunQuery<'_>,
 ) -> Result<Vec<(Item, String)>, String> {
     // A line that fails without an error is explained by its last output, which must not be a secret.
-    let line = Hosts::secret_files(plan, host);
-    let answer = ask(&format!(
+    let line = Hosts::secret_files_query(plan, host);
+    let answer = run_query(&format!(
         "{line} || {{ printf '\\nssh failed\\n'; exit 1; }}"
     ))?;
-    let contents = answers(&answer).remove("contents").and_then(Result::ok);
+    let contents = parse_outputs(&answer)
+        .remove("contents")
+        .and_then(Result::ok);
     let contents = contents.ok_or("its files cannot be read")?;
     let (mut items, wanted) = (Vec::new(), copies::required_copies(compiled));
     for (hex, path) in contents.lines().filter_map(|line| line.split_once(' ')) {
-        let text = || text(hex).ok_or_else(|| format!("its {path} is not UTF-8 text"));
-        if let Some(item) = Item::at(path) {
+        let text = || decode_hex(hex).ok_or_else(|| format!("its {path} is not UTF-8 text"));
+        if let Some(item) = Item::from_path(path) {
             items.push((item, text()?));
         } else if path == ".env" {
             let (found, problems) = store::parse(&text()?);
@@ -155,14 +161,14 @@ fn items(
 }
 
 /// The text with these bytes in hexadecimal.
-fn text(hex: &str) -> Option<String> {
+fn decode_hex(hex: &str) -> Option<String> {
     let bytes = (0..hex.len()).step_by(2);
     let bytes = bytes.map(|at| u8::from_str_radix(hex.get(at..at + 2)?, 16).ok());
     String::from_utf8(bytes.collect::<Option<_>>()?).ok()
 }
 
 /// The union of what hosts have. Fails if they disagree.
-fn agreed(
+fn merge_host_items(
     cluster: &Name,
     had: Vec<(&str, Vec<(Item, String)>)>,
 ) -> Result<BTreeMap<Item, String>, Failure> {
@@ -173,8 +179,8 @@ fn agreed(
             versions.entry(text).or_default().insert(host);
         }
     }
-    let disputed = all.iter().filter(|(_, versions)| versions.len() > 1);
-    let disputed = disputed.map(|(item, versions)| {
+    let conflicting = all.iter().filter(|(_, versions)| versions.len() > 1);
+    let conflicting = conflicting.map(|(item, versions)| {
         let groups = versions.values();
         let groups = groups.map(|hosts| Vec::from_iter(hosts.iter().copied()).join(", "));
         // Sorted by name, because the order of the values would tell something about them.
@@ -185,10 +191,10 @@ fn agreed(
             groups.join("; another on ")
         )
     });
-    let disputed: String = disputed.collect();
-    if !disputed.is_empty() {
+    let conflicting: String = conflicting.collect();
+    if !conflicting.is_empty() {
         return Err(Failure::Machine(format!(
-            "nothing was fetched, because the hosts disagree:{disputed}\na rollout or a rotation may be unfinished: finish it in the clone that began it, where `cargo xtask status {cluster} --on hosts` names it"
+            "nothing was fetched, because the hosts disagree:{conflicting}\na rollout or a rotation may be unfinished: finish it in the clone that began it, where `cargo xtask status {cluster} --on hosts` names it"
         )));
     }
     let all = all.into_iter();
@@ -238,8 +244,8 @@ fn write(
     let lock = Lock::exclusive(&workspace.generated)?;
     let folder = workspace.generated.join(compiled.name.as_str());
     fs::create_dir_all(&folder)?;
-    if compiled.known_as() != compiled.name.as_str() && !folder.join(".env").exists() {
-        lock.move_user_files(compiled.known_as(), compiled.name.as_str())?;
+    if compiled.deployed_name() != compiled.name.as_str() && !folder.join(".env").exists() {
+        lock.move_user_files(compiled.deployed_name(), compiled.name.as_str())?;
     }
     let (mut secrets, mut files) = (BTreeMap::new(), BTreeMap::new());
     let mut given = Vec::new();
@@ -254,20 +260,20 @@ fn write(
     let backup = Backup::of(&folder);
     let values = write_secrets(workspace, &compiled.name, &folder, &secrets, &backup)?;
     let is_for_hosts = |inside: &str| target_of(inside) == Hosts.name();
-    copy(compiled, &folder, &values, is_for_hosts, |_| false)?;
+    write_copies(compiled, &folder, &values, is_for_hosts, |_| false)?;
     for (path, text) in &given {
         backup.replace(&folder.join(path), text)?;
     }
     let mut message = format!(
         "{SUCCESS}fetched:{SUCCESS:#} {} and {} into {}\n",
-        count(secrets.len(), "secret"),
-        count(items.len() - secrets.len(), "certificate file"),
+        pluralize(secrets.len(), "secret"),
+        pluralize(items.len() - secrets.len(), "certificate file"),
         workspace.display_path(&folder)
     );
     if let Some(roots) = items.get(&Item::Ca) {
         let store = Store::of(workspace, &Hosts, plan);
-        if !store.adopt(&Fetched { roots, files }, &backup)? {
-            message += &format!("  {}\n", store.without_key());
+        if !store.adopt(&FetchedTls { roots, files }, &backup)? {
+            message += &format!("  {}\n", store.missing_key_advice());
         }
     }
     if let Some(kept) = backup.folder() {

@@ -72,8 +72,8 @@ pub(super) fn files_below(folder: &Utf8Path) -> Result<Vec<String>, Failure> {
     for entry in WalkDir::new(folder).follow_links(true) {
         match entry.map_err(io::Error::from) {
             Ok(entry) if entry.file_type().is_file() && !is_stray(entry.path()) => {
-                let inside = entry.path().strip_prefix(folder)?;
-                files.extend(inside.to_str().map(str::to_owned));
+                let relative_path = entry.path().strip_prefix(folder)?;
+                files.extend(relative_path.to_str().map(str::to_owned));
             }
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),
             Ok(_) | Err(_) => {}

@@ -11,9 +11,9 @@ use lurus_spec::Compiled;
 use lurus_spec::file_tree::digest;
 
 use super::advice::fetch_command;
-use super::declared::declared;
+use super::declared::declared_secrets;
 use super::file::{parent, read, remove_with_folders, write_private};
-use super::provided::{FOLDER, make_private};
+use super::provided::{FOLDER, create_private_dir};
 use super::scope::Scope;
 use super::{copies, guard, tls};
 use crate::repo::commit::{Git, may_be_shared};
@@ -23,12 +23,12 @@ use crate::system::target::On;
 use crate::system::terminal::{WARNING, eprint};
 
 /// The lines that this clone has matched, below `provided/`.
-const NOTE: &str = "fingerprints.txt";
+const MATCHED_FILE: &str = "fingerprints.txt";
 
 const HEADER: &str = "# Written by `cargo xtask secrets`. It reveals no secret, and keeps other clones from replacing them.\n";
 
 /// The subject of the line about generated secrets. That of a CA is its target.
-const PASSWORDS: &str = "passwords";
+const PASSWORDS_SUBJECT: &str = "passwords";
 
 /// `SUBJECT DIGEST NAME…`
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,17 +44,17 @@ pub(crate) struct Fingerprint<'a> {
     compiled: &'a Compiled,
     values: BTreeMap<String, String>,
     /// The CA certificate of each target that needs one.
-    cas: BTreeMap<&'static str, Option<String>>,
+    ca_certificates: BTreeMap<&'static str, Option<String>>,
     recorded: BTreeSet<Line>,
-    noted: BTreeSet<Line>,
+    matched: BTreeSet<Line>,
 }
 
 impl<'a> Fingerprint<'a> {
     pub(crate) fn read(workspace: &'a Workspace, compiled: &'a Compiled) -> Result<Self, Failure> {
-        let folder = guard::folder(workspace, compiled);
-        let mut cas = BTreeMap::new();
+        let folder = guard::secrets_dir(workspace, compiled);
+        let mut ca_certificates = BTreeMap::new();
         for files in tls::sealed_files(workspace, compiled) {
-            cas.insert(files.store.target, read(&folder.join(&files.ca))?);
+            ca_certificates.insert(files.store.target, read(&folder.join(&files.ca))?);
         }
         let values = guard::values(workspace, compiled)?;
         // A clone that has lost its values is no better than a new one.
@@ -62,27 +62,28 @@ impl<'a> Fingerprint<'a> {
         let has_copies = copies.any(|inside| {
             Scope::Deployed.has(&inside) && folder.join(inside).join(".env").exists()
         });
-        let noted = read(&folder.join(FOLDER).join(NOTE))?;
-        let mut noted = parse(&noted.unwrap_or_default());
-        noted.retain(|line| line.subject != PASSWORDS || has_copies || !values.is_empty());
+        let recorded = read(&folder.join(FOLDER).join(MATCHED_FILE))?;
+        let mut recorded = parse(&recorded.unwrap_or_default());
+        recorded
+            .retain(|line| line.subject != PASSWORDS_SUBJECT || has_copies || !values.is_empty());
         Ok(Self {
             workspace,
             compiled,
             values,
-            cas,
+            ca_certificates,
             recorded: parse(&read(&path(workspace, compiled))?.unwrap_or_default()),
-            noted,
+            matched: recorded,
         })
     }
 
     /// Fails if the cluster has secrets for this target that this clone never had.
     pub(crate) fn ensure_matches(&self, on: Option<On>) -> Result<(), Failure> {
         let is_needed = |line: &&Line| {
-            line.subject == PASSWORDS || on.is_none_or(|on| on.name() == line.subject)
+            line.subject == PASSWORDS_SUBJECT || on.is_none_or(|on| on.name() == line.subject)
         };
-        let foreign = self.foreign().filter(is_needed);
+        let foreign = self.foreign_lines().filter(is_needed);
         let foreign = foreign.map(|line| match line.subject.as_str() {
-            PASSWORDS => "passwords".to_owned(),
+            PASSWORDS_SUBJECT => "passwords".to_owned(),
             target => format!("a CA for {target}"),
         });
         let foreign = Vec::from_iter(BTreeSet::from_iter(foreign));
@@ -99,14 +100,16 @@ impl<'a> Fingerprint<'a> {
 
     /// Fails if a cluster without a fingerprint may run on Kubernetes, and this clone has none of its secrets. Hosts refuse other secrets
     /// by themselves, whereas `kubectl` and Flux overwrite them. COMPAT(0.6.0): a running cluster may have no fingerprint.
-    pub(super) fn ensure_first(&self) -> Result<(), Failure> {
+    pub(super) fn ensure_first_deployment(&self) -> Result<(), Failure> {
         let cluster = &self.compiled.name;
         let is_first = self.recorded.is_empty()
-            && self.local_lines().all(|line| line.subject != PASSWORDS)
+            && self
+                .local_lines()
+                .all(|line| line.subject != PASSWORDS_SUBJECT)
             && self.compiled.plans.contains_key(On::K3s.name());
         let folder = self.workspace.generated.join(cluster.as_str());
         let manifests = folder.join(On::K3s.name());
-        let is_in_git = || matches!(Git(&manifests).ask(&["rev-parse", "HEAD"]), Ok(Ok(_)));
+        let is_in_git = || matches!(Git(&manifests).try_run(&["rev-parse", "HEAD"]), Ok(Ok(_)));
         if is_first && is_in_git() && may_be_shared(&manifests) {
             return Err(self.refusal(&format!(
                 "{cluster} may already run on Kubernetes: other clones can have its manifests, and {} is missing",
@@ -119,9 +122,9 @@ impl<'a> Fingerprint<'a> {
     /// Lets this clone replace the recorded lines: those of a target whose secrets it is known to have, or else all.
     pub(crate) fn adopt(&mut self, on: Option<On>) {
         let lines = self.recorded.iter().filter(|line| {
-            line.subject == PASSWORDS || on.is_none_or(|on| on.name() == line.subject)
+            line.subject == PASSWORDS_SUBJECT || on.is_none_or(|on| on.name() == line.subject)
         });
-        self.noted.extend(lines.cloned());
+        self.matched.extend(lines.cloned());
     }
 
     /// Records the secrets of this clone, except where another one has recorded its own.
@@ -129,21 +132,21 @@ impl<'a> Fingerprint<'a> {
         if self.workspace.is_scratch() {
             return Ok(());
         }
-        let foreign = BTreeSet::from_iter(self.foreign().map(|line| line.subject.as_str()));
-        let own = Vec::from_iter(
+        let foreign = BTreeSet::from_iter(self.foreign_lines().map(|line| line.subject.as_str()));
+        let local = Vec::from_iter(
             self.local_lines()
                 .filter(|line| !foreign.contains(&*line.subject)),
         );
         let (replaced, kept): (Vec<&Line>, Vec<&Line>) = (self.recorded.iter())
-            .partition(|line| own.iter().any(|new| new.subject == line.subject));
-        if own.is_empty() {
+            .partition(|line| local.iter().any(|new| new.subject == line.subject));
+        if local.is_empty() {
             return Ok(());
         }
-        let provided = guard::folder(self.workspace, self.compiled).join(FOLDER);
-        make_private(&provided, &provided)?;
-        let noted = self.noted.iter().chain(replaced).chain(&own);
-        write_private(&provided.join(NOTE), &text(noted))?;
-        let lines = BTreeSet::from_iter(kept.into_iter().chain(&own));
+        let provided = guard::secrets_dir(self.workspace, self.compiled).join(FOLDER);
+        create_private_dir(&provided, &provided)?;
+        let recorded = self.matched.iter().chain(replaced).chain(&local);
+        write_private(&provided.join(MATCHED_FILE), &text(recorded))?;
+        let lines = BTreeSet::from_iter(kept.into_iter().chain(&local));
         if lines.iter().copied().ne(&self.recorded) {
             let path = path(self.workspace, self.compiled);
             fs::create_dir_all(parent(&path))?;
@@ -158,23 +161,30 @@ impl<'a> Fingerprint<'a> {
 
     /// The lines of what this clone has.
     fn local_lines(&self) -> impl Iterator<Item = Line> {
-        let mut secrets = declared(self.compiled, Scope::Deployed);
+        let mut secrets = declared_secrets(self.compiled, Scope::Deployed);
         secrets.retain(|name, secret| secret.given.is_none() && self.values.contains_key(name));
         let names = Vec::from_iter(secrets.into_keys());
-        let authorities = self.cas.keys();
+        let authorities = self.ca_certificates.keys();
         let authorities = authorities.filter_map(|target| self.line(target, &[]));
-        self.line(PASSWORDS, &names).into_iter().chain(authorities)
+        self.line(PASSWORDS_SUBJECT, &names)
+            .into_iter()
+            .chain(authorities)
     }
 
     /// This clone's line about a subject; `None` if it lacks a value.
     fn line(&self, subject: &str, names: &[String]) -> Option<Line> {
         let content = match subject {
-            PASSWORDS if names.is_empty() => return None,
-            PASSWORDS => {
+            PASSWORDS_SUBJECT if names.is_empty() => return None,
+            PASSWORDS_SUBJECT => {
                 let values = names.iter().map(|name| self.values.get(name).cloned());
                 values.collect::<Option<Vec<_>>>()?.join("\n")
             }
-            target => String::from_iter(self.cas.get(target)?.as_ref()?.split_whitespace()),
+            target => String::from_iter(
+                self.ca_certificates
+                    .get(target)?
+                    .as_ref()?
+                    .split_whitespace(),
+            ),
         };
         Some(Line {
             subject: subject.to_owned(),
@@ -184,10 +194,11 @@ impl<'a> Fingerprint<'a> {
     }
 
     /// The recorded lines that the description needs, and that this clone has never matched.
-    fn foreign(&self) -> impl Iterator<Item = &Line> {
+    fn foreign_lines(&self) -> impl Iterator<Item = &Line> {
         self.recorded.iter().filter(|line| {
-            (line.subject == PASSWORDS || self.cas.contains_key(line.subject.as_str()))
-                && !self.noted.contains(line)
+            (line.subject == PASSWORDS_SUBJECT
+                || self.ca_certificates.contains_key(line.subject.as_str()))
+                && !self.matched.contains(line)
                 && self.line(&line.subject, &line.names).as_ref() != Some(line)
         })
     }
@@ -209,7 +220,7 @@ impl<'a> Fingerprint<'a> {
     }
 
     fn display_path(&self) -> String {
-        format!("secrets/{}.fingerprint", self.compiled.known_as())
+        format!("secrets/{}.fingerprint", self.compiled.deployed_name())
     }
 }
 
@@ -220,8 +231,8 @@ pub(super) fn remove(workspace: &Workspace, compiled: &Compiled) -> Result<(), F
 
 /// Like its volumes, it keeps the first name of a renamed cluster.
 fn path(workspace: &Workspace, compiled: &Compiled) -> Utf8PathBuf {
-    let name = format!("{}.fingerprint", compiled.known_as());
-    workspace.secrets().join(name)
+    let name = format!("{}.fingerprint", compiled.deployed_name());
+    workspace.secrets_dir().join(name)
 }
 
 /// Both sides of a merge conflict count, and its markers do not.

@@ -9,8 +9,8 @@ use lurus_spec::targets::holders;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::advice::fetch_command;
-use super::declared::{by_rollout, declared, stepwise};
-use super::distribute::others;
+use super::declared::{declared_secrets, deployed_by_rollout, stepwise_secrets};
+use super::distribute::drifted_copies;
 use super::file::read;
 use super::hosts::{self, RunQuery, Unreachable};
 use super::scope::{Scope, target_of};
@@ -19,7 +19,7 @@ use crate::observe::drift::line_digests;
 use crate::observe::{Observer, Topic};
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
-use crate::system::remote::each;
+use crate::system::remote::parallel_map;
 use crate::system::target::On;
 
 /// What this machine would have to create for the hosts of a cluster.
@@ -44,7 +44,7 @@ pub(crate) fn missing_secrets(
     let names = generated.map(|secret| secret.name.env_name().to_string());
     Ok(MissingSecrets {
         secrets: names.filter(|name| !values.contains_key(name)).collect(),
-        ca: !holders(&Hosts, plan).is_empty() && !tls::has_ca(&folder(workspace, compiled))?,
+        ca: !holders(&Hosts, plan).is_empty() && !tls::has_ca(&secrets_dir(workspace, compiled))?,
     })
 }
 
@@ -54,7 +54,7 @@ pub(crate) fn to_generate(
     compiled: &Compiled,
 ) -> Result<Vec<String>, Failure> {
     let values = values(workspace, compiled)?;
-    let mut secrets = declared(compiled, Scope::Deployed);
+    let mut secrets = declared_secrets(compiled, Scope::Deployed);
     secrets.retain(|name, secret| secret.given.is_none() && !values.contains_key(name));
     let certificates = tls::to_generate(workspace, compiled)?;
     Ok(secrets.into_keys().chain(certificates).collect())
@@ -66,19 +66,19 @@ pub(crate) fn is_ci() -> bool {
 }
 
 /// The secrets that need a rotation, and whose edited value a rollout would write into the hosts' copies, by the digest of each line that this replaces.
-pub(crate) fn edited(
+pub(crate) fn edited_secrets(
     workspace: &Workspace,
     compiled: &Compiled,
 ) -> Result<BTreeMap<String, String>, Failure> {
     let (mut values, held) = (
         values(workspace, compiled)?,
-        &stepwise(compiled) | &by_rollout(compiled),
+        &stepwise_secrets(compiled) | &deployed_by_rollout(compiled),
     );
     values.retain(|name, _| !held.contains(name));
-    let mut copies = others(
+    let mut copies = drifted_copies(
         compiled,
         Scope::Deployed,
-        &folder(workspace, compiled),
+        &secrets_dir(workspace, compiled),
         &values,
     )?;
     copies.retain(|(inside, _)| target_of(inside) == Hosts.name());
@@ -93,9 +93,9 @@ pub(crate) fn edited(
 }
 
 /// The folder with the secrets. After a rename that came with another person's commit, it has the old name.
-pub(super) fn folder(workspace: &Workspace, compiled: &Compiled) -> Utf8PathBuf {
+pub(super) fn secrets_dir(workspace: &Workspace, compiled: &Compiled) -> Utf8PathBuf {
     let own = workspace.generated.join(compiled.name.as_str());
-    let previous = workspace.generated.join(compiled.known_as());
+    let previous = workspace.generated.join(compiled.deployed_name());
     match !own.join(".env").exists() && previous.join(".env").exists() {
         true => previous,
         false => own,
@@ -107,7 +107,7 @@ pub(crate) fn values(
     workspace: &Workspace,
     compiled: &Compiled,
 ) -> Result<BTreeMap<String, String>, Failure> {
-    let text = read(&folder(workspace, compiled).join(".env"))?;
+    let text = read(&secrets_dir(workspace, compiled).join(".env"))?;
     Ok(store::values(store::parse(&text.unwrap_or_default()).0))
 }
 
@@ -117,7 +117,7 @@ pub(super) fn ensure_never_deployed(
     workspace: &Workspace,
     compiled: &Compiled,
     unreachable: Unreachable,
-    ask: &RunQuery<'_>,
+    run_query: &RunQuery<'_>,
 ) -> Result<(), Failure> {
     let Some(plan) = compiled.plans.get(Hosts.name()) else {
         return Ok(());
@@ -132,30 +132,31 @@ pub(super) fn ensure_never_deployed(
     if !lacks_all && !lacks.ca {
         return Ok(());
     }
-    let (hosts, wanted) = (hosts::names(plan), copies::required_copies(compiled));
-    let answers = each(&hosts, |host| match hosts::is_known(host, ask) {
+    let (hosts, wanted) = (hosts::host_names(plan), copies::required_copies(compiled));
+    let answers = parallel_map(&hosts, |host| match hosts::is_known_host(host, run_query) {
         Ok(is_known) => is_known.then(|| {
-            Observer::with_runner(plan, On::Hosts, ask)
+            Observer::with_runner(plan, On::Hosts, run_query)
                 .facts(host, &[Topic::Containers, Topic::Digests])
         }),
         Err(why) => Some(Err(why)),
     });
-    let (mut running, mut silent) = (Vec::new(), String::new());
+    let (mut running, mut unresponsive) = (Vec::new(), String::new());
     for (host, answer) in hosts.iter().zip(answers) {
         let facts = match answer {
             None => continue,
             Some(Ok(facts)) => facts,
             Some(Err(why)) => {
-                silent += &format!("\n  {host}: {why}");
+                unresponsive += &format!("\n  {host}: {why}");
                 continue;
             }
         };
-        let here = line_digests(&wanted[&format!("{}/{host}", Hosts.name())].text(&values));
+        let local_digests =
+            line_digests(&wanted[&format!("{}/{host}", Hosts.name())].text(&values));
         let has_others = facts
             .secrets
             .iter()
-            .any(|(name, sum)| match here.get(name) {
-                Some(here) => here != sum,
+            .any(|(name, sum)| match local_digests.get(name) {
+                Some(local_digests) => local_digests != sum,
                 None => has_none || lacks.secrets.contains(name),
             });
         let has_members = !facts.containers.is_empty();
@@ -173,25 +174,25 @@ pub(super) fn ensure_never_deployed(
             running.join(", ")
         )));
     }
-    if !silent.is_empty() && unreachable == Unreachable::Refused {
+    if !unresponsive.is_empty() && unreachable == Unreachable::Refused {
         return Err(Failure::Machine(format!(
-            "nothing was created, because {cluster} may already run on hosts that do not answer:{silent}\nif it does, run `{fetch}` once they answer\nif they have none of its secrets, run `cargo xtask secrets {cluster} --ignore-unreachable`"
+            "nothing was created, because {cluster} may already run on hosts that do not answer:{unresponsive}\nif it does, run `{fetch}` once they answer\nif they have none of its secrets, run `cargo xtask secrets {cluster} --ignore-unreachable`"
         )));
     }
     Ok(())
 }
 
 /// The secrets whose change has begun and not ended, each with the command that goes on with it.
-pub(crate) fn unfinished(
+pub(crate) fn unfinished_changes(
     workspace: &Workspace,
     compiled: &Compiled,
     scope: Scope,
 ) -> Result<BTreeMap<String, String>, Failure> {
     let path = workspace.generated.join(compiled.name.as_str());
-    let text = read(&scope.store(&path))?.unwrap_or_default();
-    let olds = store::olds(&text).into_iter();
-    let olds = olds.map(|(name, old)| (name, old.command));
-    Ok(olds
-        .chain(tls::unfinished(workspace, compiled, scope)?)
+    let text = read(&scope.store_path(&path))?.unwrap_or_default();
+    let old_values = store::pending_old_values(&text).into_iter();
+    let old_values = old_values.map(|(name, old)| (name, old.command));
+    Ok(old_values
+        .chain(tls::unfinished_rotations(workspace, compiled, scope)?)
         .collect())
 }

@@ -19,21 +19,21 @@ pub(crate) enum Unreachable {
 }
 
 /// The [`RunQuery`] of commands, which reaches hosts as the inventory says.
-pub(super) fn ask(compiled: &Compiled) -> impl Fn(&str) -> Result<String, String> + Sync {
+pub(super) fn query_runner(compiled: &Compiled) -> impl Fn(&str) -> Result<String, String> + Sync {
     let plan = compiled.plans.get(Hosts.name());
     let ssh = plan.map_or_default(remote::ssh_function);
-    move |line| remote::ask(&format!("{ssh}{line}"))
+    move |line| remote::run_query(&format!("{ssh}{line}"))
 }
 
 /// The hosts that have members, sorted.
-pub(super) fn names(plan: &Plan) -> Vec<&str> {
+pub(super) fn host_names(plan: &Plan) -> Vec<&str> {
     let members = plan.workloads.iter().flat_map(|group| &group.members);
     let hosts: BTreeSet<&str> = members.map(|member| member.host.as_str()).collect();
     hosts.into_iter().collect()
 }
 
 /// Whether ssh has the key of a host, or why it cannot tell. This opens no connection, and is false on a machine without ssh.
-pub(crate) fn is_known(host: &str, ask: &RunQuery<'_>) -> Result<bool, String> {
+pub(crate) fn is_known_host(host: &str, ask: &RunQuery<'_>) -> Result<bool, String> {
     let config = ask(&format!("ssh -G {host} || [ $? = 127 ]"))?;
     let option = |name: &str| {
         let mut options = config.lines().filter_map(|line| line.split_once(' '));

@@ -10,14 +10,16 @@ use crate::system::outcome::Failure;
 /// A key from the random source of the system.
 pub(super) fn generate(form: KeyFormat) -> Result<String, Failure> {
     match form {
-        KeyFormat::Hex(digits) => characters(digits, |c| matches!(c, b'0'..=b'9' | b'a'..=b'f')),
-        KeyFormat::Alphanumeric(length) => characters(length, u8::is_ascii_alphanumeric),
-        KeyFormat::Base64(length) => Ok(BASE64_STANDARD.encode(bytes(length)?)),
-        KeyFormat::Base64Url(length) => Ok(BASE64_URL_SAFE.encode(bytes(length)?)),
+        KeyFormat::Hex(digits) => {
+            random_characters(digits, |c| matches!(c, b'0'..=b'9' | b'a'..=b'f'))
+        }
+        KeyFormat::Alphanumeric(length) => random_characters(length, u8::is_ascii_alphanumeric),
+        KeyFormat::Base64(length) => Ok(BASE64_STANDARD.encode(random_bytes(length)?)),
+        KeyFormat::Base64Url(length) => Ok(BASE64_URL_SAFE.encode(random_bytes(length)?)),
     }
 }
 
-fn bytes(length: usize) -> Result<Vec<u8>, Failure> {
+fn random_bytes(length: usize) -> Result<Vec<u8>, Failure> {
     let mut bytes = vec![0; length];
     getrandom::fill(&mut bytes).map_err(|error| {
         Failure::Machine(format!("cannot get random bytes from the system: {error}"))
@@ -26,17 +28,22 @@ fn bytes(length: usize) -> Result<Vec<u8>, Failure> {
 }
 
 /// Other bytes are skipped, so that every character is equally likely.
-fn characters(length: usize, is_allowed: fn(&u8) -> bool) -> Result<String, Failure> {
+fn random_characters(length: usize, is_allowed: fn(&u8) -> bool) -> Result<String, Failure> {
     let mut key = String::new();
     while key.len() < length {
-        key.extend(bytes(256)?.into_iter().filter(is_allowed).map(char::from));
+        key.extend(
+            random_bytes(256)?
+                .into_iter()
+                .filter(is_allowed)
+                .map(char::from),
+        );
     }
     key.truncate(length);
     Ok(key)
 }
 
 /// Whether a value has this form. Hex digits may be capitals.
-pub(super) fn has_form(value: &str, form: KeyFormat) -> bool {
+pub(super) fn matches_format(value: &str, form: KeyFormat) -> bool {
     let consists_of = |length, is_allowed: fn(&u8) -> bool| {
         value.len() == length && value.as_bytes().iter().all(is_allowed)
     };
@@ -57,7 +64,7 @@ pub(super) fn has_form(value: &str, form: KeyFormat) -> bool {
 pub(super) const GENERATED_LENGTH: usize = 43;
 
 /// A new value for a secret of this form; of letters and digits if it has none.
-pub(super) fn random(form: Option<KeyFormat>) -> Result<String, Failure> {
+pub(super) fn random_value(form: Option<KeyFormat>) -> Result<String, Failure> {
     generate(form.unwrap_or(KeyFormat::Alphanumeric(GENERATED_LENGTH)))
 }
 
@@ -78,11 +85,11 @@ mod tests {
             let key = generate(form).unwrap();
             assert_eq!(key.len(), length, "{form}");
             for (other, _) in forms {
-                assert_eq!(has_form(&key, other), other == form, "{key}: {other}");
+                assert_eq!(matches_format(&key, other), other == form, "{key}: {other}");
             }
         }
-        assert!(has_form(&"AB".repeat(16), KeyFormat::Hex(32)));
-        assert!(!has_form(&"ag".repeat(16), KeyFormat::Hex(32)));
+        assert!(matches_format(&"AB".repeat(16), KeyFormat::Hex(32)));
+        assert!(!matches_format(&"ag".repeat(16), KeyFormat::Hex(32)));
     }
 
     #[test]

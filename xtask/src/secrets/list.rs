@@ -3,15 +3,15 @@
 use lurus_spec::Compiled;
 use lurus_spec::plan::Secret;
 
-use super::declared::declared;
+use super::declared::declared_secrets;
 use super::file::read;
 use super::scope::Scope;
-use super::scratch::Scratch;
+use super::scratch::ScratchCopy;
 use super::store;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
 
-pub(crate) struct Listed<'c> {
+pub(crate) struct ListedSecret<'c> {
     pub(crate) variable: String,
     pub(crate) secret: &'c Secret,
     pub(crate) state: State,
@@ -30,10 +30,10 @@ pub(crate) fn list<'c>(
     workspace: &Workspace,
     compiled: &'c Compiled,
     scope: Scope,
-) -> Result<Vec<Listed<'c>>, Failure> {
-    let scratch = Scratch::opened(workspace, compiled, scope)?;
+) -> Result<Vec<ListedSecret<'c>>, Failure> {
+    let scratch = ScratchCopy::with_unsealed(workspace, compiled, scope)?;
     let current = scratch.as_ref().map_or(workspace, |copy| &copy.workspace);
-    let path = |of: &Workspace| scope.store(&of.generated.join(compiled.name.as_str()));
+    let path = |of: &Workspace| scope.store_path(&of.generated.join(compiled.name.as_str()));
     let text = read(&path(current))?.unwrap_or_default();
     let (found, problems) = store::parse(&text);
     if let Some(problem) = problems.first() {
@@ -43,15 +43,18 @@ pub(crate) fn list<'c>(
             workspace.display_path(&path)
         )));
     }
-    let (values, olds) = (store::values(found), store::olds(&text));
-    let secrets = declared(compiled, scope).into_iter();
+    let (values, old_values) = (store::values(found), store::pending_old_values(&text));
+    let secrets = declared_secrets(compiled, scope).into_iter();
     let listed = secrets.map(|(variable, secret)| {
-        let state = match (olds.contains_key(&variable), values.contains_key(&variable)) {
+        let state = match (
+            old_values.contains_key(&variable),
+            values.contains_key(&variable),
+        ) {
             (true, _) => State::Rotating,
             (false, true) => State::Set,
             (false, false) => State::Missing,
         };
-        Listed {
+        ListedSecret {
             variable,
             secret,
             state,

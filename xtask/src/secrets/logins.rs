@@ -14,7 +14,10 @@ fn variable(name: &str) -> Option<String> {
 
 /// Whether a secret is such a token.
 pub(super) fn is_external(compiled: &Compiled, secret: &Secret) -> bool {
-    let logins = compiled.plans.values().flat_map(|plan| &plan.logins);
+    let logins = compiled
+        .plans
+        .values()
+        .flat_map(|plan| &plan.registry_logins);
     let matching_logins = logins.filter(|login| login.password == secret.name);
     matching_logins
         .flat_map(|login| login.variables())
@@ -23,7 +26,7 @@ pub(super) fn is_external(compiled: &Compiled, secret: &Secret) -> bool {
 
 /// Runs each command once, so that one which fails stops a rollout before its first step.
 pub(crate) fn ensure_commands_work(plan: &Plan) -> Result<(), Failure> {
-    for login in &plan.logins {
+    for login in &plan.registry_logins {
         let [direct, command] = login.variables();
         let (source, token) = match (variable(&direct), variable(&command)) {
             (Some(token), _) => (direct, token),

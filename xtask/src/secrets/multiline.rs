@@ -8,14 +8,14 @@ use lurus_spec::plan::{SecretEncoding, Text};
 
 use super::store::StoreEntries;
 
-pub(super) const MARK: &str = "@lines:";
+pub(super) const MULTILINE_PREFIX: &str = "@lines:";
 
-pub(super) fn escaped(text: &str) -> String {
+pub(super) fn escape_multiline(text: &str) -> String {
     let line = text
         .replace('%', "%25")
         .replace('\n', "%0A")
         .replace('\r', "%0D");
-    format!("{MARK}{line}")
+    format!("{MULTILINE_PREFIX}{line}")
 }
 
 /// Refuses such values where a program would get them escaped.
@@ -24,15 +24,18 @@ pub(super) fn validate(found: &StoreEntries, compiled: &Compiled) -> Vec<String>
     let mut escaped_in = BTreeSet::new();
     for workload in workloads {
         let in_files = workload.file_secrets.values().flat_map(Text::secrets);
-        let in_urls = in_files.filter(|(_, spelling)| *spelling != SecretEncoding::Plain);
+        let in_urls = in_files.filter(|(_, escaping)| *escaping != SecretEncoding::Plain);
         let secrets = workload.env.values().flat_map(Text::secrets).chain(in_urls);
         escaped_in.extend(secrets.map(|(name, _)| name.env_name().to_string()));
     }
-    let logins = compiled.plans.values().flat_map(|plan| &plan.logins);
+    let logins = compiled
+        .plans
+        .values()
+        .flat_map(|plan| &plan.registry_logins);
     escaped_in.extend(logins.map(|login| login.password.env_name().to_string()));
-    let mismatched = found
-        .iter()
-        .filter(|(name, (value, _))| value.starts_with(MARK) && escaped_in.contains(*name));
+    let mismatched = found.iter().filter(|(name, (value, _))| {
+        value.starts_with(MULTILINE_PREFIX) && escaped_in.contains(*name)
+    });
     let problems = mismatched.map(|(name, (_, line))| {
         let secret = name.to_lowercase().replace('_', "-");
         format!(
@@ -52,7 +55,7 @@ mod tests {
 
     #[test]
     fn only_a_file_takes_several_lines() {
-        let value = escaped("-----A-----\r\n100% %0A &\n");
+        let value = escape_multiline("-----A-----\r\n100% %0A &\n");
         assert_eq!(value, "@lines:-----A-----%0D%0A100%25 %250A &%0A");
         let found = StoreEntries::from(
             ["IN_FILE", "IN_BOTH"].map(|name| (name.to_owned(), (value.clone(), 1))),

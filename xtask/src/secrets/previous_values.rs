@@ -10,25 +10,25 @@ use lurus_spec::Compiled;
 use lurus_spec::plan::Platform as _;
 use lurus_spec::targets::hosts::Hosts;
 
-use super::copies::{self, Copy};
-use super::declared::by_rollout;
-use super::distribute::{copy, others};
+use super::copies::{self, SecretsCopy};
+use super::declared::deployed_by_rollout;
+use super::distribute::{drifted_copies, write_copies};
 use super::file::{read, write_private};
 use super::scope::Scope;
-use super::store::{self, olds, parse, previous_values, with_replaced};
+use super::store::{self, parse, pending_old_values, previous_values, with_replaced};
 use crate::observe::drift::line_digests;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
 
 /// The text of the store, with the other values that the copies have of some secrets. A rotation keeps its own record.
-pub(super) fn noted(
+pub(super) fn with_previous_values(
     compiled: &Compiled,
     folder: &Utf8Path,
     mut text: String,
     is_wanted: impl Fn(&str) -> bool,
 ) -> Result<String, Failure> {
-    let (values, rotating) = (store::values(parse(&text).0), olds(&text));
-    let copies = others(compiled, Scope::Deployed, folder, &values)?.into_iter();
+    let (values, rotating) = (store::values(parse(&text).0), pending_old_values(&text));
+    let copies = drifted_copies(compiled, Scope::Deployed, folder, &values)?.into_iter();
     for (name, value) in copies.flat_map(|(_, others)| others) {
         if is_wanted(&name) && !rotating.contains_key(&name) {
             text = with_replaced(&text, &name, &value);
@@ -38,16 +38,20 @@ pub(super) fn noted(
 }
 
 /// Gives the copies the new values that a rollout deploys, and notes what they had.
-pub(super) fn catch_up(compiled: &Compiled, folder: &Utf8Path) -> Result<(), Failure> {
-    let (path, names) = (Scope::Deployed.store(folder), by_rollout(compiled));
-    let Some(text) = read(&path)?.filter(|text| olds(text).is_empty()) else {
+pub(super) fn update_copies(compiled: &Compiled, folder: &Utf8Path) -> Result<(), Failure> {
+    let (path, names) = (
+        Scope::Deployed.store_path(folder),
+        deployed_by_rollout(compiled),
+    );
+    let Some(text) = read(&path)?.filter(|text| pending_old_values(text).is_empty()) else {
         return Ok(());
     };
-    let text = noted(compiled, folder, text, |name| names.contains(name))?;
+    let text = with_previous_values(compiled, folder, text, |name| names.contains(name))?;
     write_private(&path, &text)?;
-    let is_wanted =
-        |inside: &str| Scope::Deployed.has(inside) && folder.join(inside).join(".env").exists();
-    copy(
+    let is_wanted = |copy_dir: &str| {
+        Scope::Deployed.has(copy_dir) && folder.join(copy_dir).join(".env").exists()
+    };
+    write_copies(
         compiled,
         folder,
         &store::values(parse(&text).0),
@@ -58,9 +62,9 @@ pub(super) fn catch_up(compiled: &Compiled, folder: &Utf8Path) -> Result<(), Fai
 }
 
 /// The values that a host has, as far as the store knows them. `digests` are those of the host's lines, by variable.
-pub(super) fn recognized(
+pub(super) fn recognized_values(
     text: &str,
-    copy: &Copy,
+    copy: &SecretsCopy,
     digests: &BTreeMap<String, String>,
 ) -> BTreeMap<String, String> {
     let values = store::values(parse(text).0);
@@ -79,19 +83,19 @@ pub(super) fn recognized(
 }
 
 /// The variables that a rollout replaces on a host with these digests.
-pub(crate) fn outdated(
+pub(crate) fn outdated_variables(
     workspace: &Workspace,
     compiled: &Compiled,
     host: &str,
     digests: &BTreeMap<String, String>,
 ) -> Result<BTreeSet<String>, Failure> {
     let folder = workspace.generated.join(compiled.name.as_str());
-    let text = read(&Scope::Deployed.store(&folder))?.unwrap_or_default();
+    let text = read(&Scope::Deployed.store_path(&folder))?.unwrap_or_default();
     let copy = copies::required_copies(compiled)
         .remove(&format!("{}/{host}", Hosts.name()))
         .unwrap_or_default();
-    let (values, names) = (store::values(parse(&text).0), by_rollout(compiled));
-    let mut there = recognized(&text, &copy, digests);
-    there.retain(|name, value| names.contains(name) && values[name] != *value);
-    Ok(line_digests(&copy.text(&there)).into_keys().collect())
+    let (values, names) = (store::values(parse(&text).0), deployed_by_rollout(compiled));
+    let mut host_values = recognized_values(&text, &copy, digests);
+    host_values.retain(|name, value| names.contains(name) && values[name] != *value);
+    Ok(line_digests(&copy.text(&host_values)).into_keys().collect())
 }

@@ -30,7 +30,7 @@ use crate::system::terminal::{ERROR, WARNING, eprint};
 /// The folder of the store and of each copy; git ignores it.
 pub(super) const FOLDER: &str = "provided";
 /// The file that marks a certificate as self-signed, and lists its names.
-const SELF_SIGNED: &str = "self-signed.txt";
+const SELF_SIGNED_MARKER: &str = "self-signed.txt";
 
 /// Updates the copies in the wanted folders; returns the folders that were written. A provided certificate that does not work on any server is not
 /// copied, and the problem is printed.
@@ -47,7 +47,7 @@ pub(crate) fn provide(
         let store = folder.join(FOLDER).join(name);
         let mut provided = is_provided(&store, content);
         let is_issued = is_issued(compiled, name);
-        if provided && !is_fit(workspace, &store, content)? {
+        if provided && !is_usable(workspace, &store, content)? {
             if !is_issued {
                 is_refused = true;
                 continue;
@@ -61,7 +61,7 @@ pub(crate) fn provide(
         // The hosts' containers mount the folder, even while it is empty.
         for place in places.iter().filter(|_| is_issued) {
             let private = folder.join(place).join(FOLDER);
-            make_private(&private, &private.join(name))?;
+            create_private_dir(&private, &private.join(name))?;
         }
         for place in places
             .iter()
@@ -69,10 +69,10 @@ pub(crate) fn provide(
         {
             let private = folder.join(place).join(FOLDER);
             let copy = private.join(name);
-            make_private(&private, &copy)?;
+            create_private_dir(&private, &copy)?;
             let changed = match provided {
                 true => copy_files(&store, &copy, content)?,
-                false => self_signed(&copy, content)?,
+                false => ensure_self_signed(&copy, content)?,
             };
             if changed {
                 written.push(copy);
@@ -107,7 +107,7 @@ pub(super) fn distribute(compiled: &Compiled, folder: &Utf8Path) -> Result<(), F
         places.remove(Local.name());
         for place in places.iter().filter(|_| is_provided(&store, content)) {
             let private = folder.join(place).join(FOLDER);
-            make_private(&private, &private.join(name))?;
+            create_private_dir(&private, &private.join(name))?;
             copy_files(&store, &private.join(name), content)?;
         }
     }
@@ -115,7 +115,7 @@ pub(super) fn distribute(compiled: &Compiled, folder: &Utf8Path) -> Result<(), F
 }
 
 /// Whether servers can use the certificate in the store. Prints what its owner should know.
-fn is_fit(workspace: &Workspace, store: &Utf8Path, content: &Content) -> Result<bool, Failure> {
+fn is_usable(workspace: &Workspace, store: &Utf8Path, content: &Content) -> Result<bool, Failure> {
     let display_path = workspace.display_path(store);
     let (chain, key) = (
         fs::read(store.join(Content::CHAIN))?,
@@ -123,13 +123,13 @@ fn is_fit(workspace: &Workspace, store: &Utf8Path, content: &Content) -> Result<
     );
     let file = |name, bytes| File { name, bytes };
     let (chain, key) = (file(Content::CHAIN, &*chain), file(Content::KEY, &*key));
-    let looked = match certificate::inspect_certificate(
+    let inspection = match certificate::inspect_certificate(
         chain,
         key,
-        &names(content),
+        &required_names(content),
         certificate::now(),
     ) {
-        Ok(looked) => looked,
+        Ok(inspection) => inspection,
         Err(error) => {
             eprint(&format!(
                 "{WARNING}warning:{WARNING:#} the certificate in {display_path} was not checked: cannot run `openssl`: {error}\n"
@@ -137,20 +137,20 @@ fn is_fit(workspace: &Workspace, store: &Utf8Path, content: &Content) -> Result<
             return Ok(true);
         }
     };
-    for why in &looked.refused {
+    for why in &inspection.errors {
         eprint(&format!("{ERROR}error:{ERROR:#} {display_path}: {why}\n"));
     }
-    for why in &looked.warnings {
+    for why in &inspection.warnings {
         eprint(&format!(
             "{WARNING}warning:{WARNING:#} {display_path}: {why}\n"
         ));
     }
-    if let Some(day) = &looked.expires_on {
+    if let Some(day) = &inspection.expires_on {
         eprint(&format!(
             "{display_path}: the certificate is valid until {day}\n"
         ));
     }
-    Ok(looked.refused.is_empty())
+    Ok(inspection.errors.is_empty())
 }
 
 /// The content that is provided under each name, and the folders of the projects that read it.
@@ -165,7 +165,7 @@ fn required_contents(compiled: &Compiled) -> BTreeMap<&str, (&Content, BTreeSet<
                     SecretCopies::ComposeOnHosts => format!("{}/{}", target.name(), member.host),
                     SecretCopies::Kubectl => continue,
                 };
-                for provided in &workload.provided {
+                for provided in &workload.provided_files {
                     let entry = wanted.entry(provided.name.as_str());
                     let (_, places) = entry.or_insert((&provided.content, BTreeSet::new()));
                     places.insert(place.clone());
@@ -185,7 +185,7 @@ fn is_provided(store: &Utf8Path, content: &Content) -> bool {
 }
 
 /// Creates a folder that only its owner can enter, and inside it a folder that everyone could read.
-pub(super) fn make_private(private: &Utf8Path, inner: &Utf8Path) -> Result<(), Failure> {
+pub(super) fn create_private_dir(private: &Utf8Path, inner: &Utf8Path) -> Result<(), Failure> {
     fs::create_dir_all(inner)?;
     for (folder, mode) in [(private, 0o700), (inner, 0o755)] {
         fs::set_permissions(folder, std::fs::Permissions::from_mode(mode))?;
@@ -199,8 +199,8 @@ fn copy_files(from: &Utf8Path, to: &Utf8Path, content: &Content) -> Result<bool,
     for file in content.files() {
         changed |= write_readable(&to.join(file), &fs::read(from.join(file))?)?;
     }
-    if to.join(SELF_SIGNED).exists() {
-        fs::remove_file(to.join(SELF_SIGNED))?;
+    if to.join(SELF_SIGNED_MARKER).exists() {
+        fs::remove_file(to.join(SELF_SIGNED_MARKER))?;
     }
     Ok(changed)
 }
@@ -219,12 +219,12 @@ pub(super) fn write_readable(path: &Utf8Path, bytes: &[u8]) -> Result<bool, Fail
 
 /// Creates a self-signed certificate if there is none, or if an earlier self-signed one has other names. An operator's own
 /// certificate is kept.
-fn self_signed(folder: &Utf8Path, content: &Content) -> Result<bool, Failure> {
-    let names = names(content);
-    let said = format!("{}\n", names.join("\n"));
-    let note = folder.join(SELF_SIGNED);
+fn ensure_self_signed(folder: &Utf8Path, content: &Content) -> Result<bool, Failure> {
+    let names = required_names(content);
+    let names_text = format!("{}\n", names.join("\n"));
+    let note = folder.join(SELF_SIGNED_MARKER);
     let ours = fs::read_to_string(&note).ok();
-    if is_provided(folder, content) && ours.as_ref().is_none_or(|ours| *ours == said) {
+    if is_provided(folder, content) && ours.as_ref().is_none_or(|ours| *ours == names_text) {
         return Ok(false);
     }
     for file in content.files().iter().filter(|_| ours.is_some()) {
@@ -233,19 +233,19 @@ fn self_signed(folder: &Utf8Path, content: &Content) -> Result<bool, Failure> {
             fs::remove_file(path)?;
         }
     }
-    make(folder, &names)?;
-    fs::write(note, said)?;
+    create_self_signed(folder, &names)?;
+    fs::write(note, names_text)?;
     Ok(true)
 }
 
 /// The names that a certificate has to cover.
-pub(crate) fn names(content: &Content) -> Vec<&str> {
+pub(crate) fn required_names(content: &Content) -> Vec<&str> {
     let Content::Certificate { names } = content;
     names.iter().map(|name| name.as_str()).collect()
 }
 
 /// Creates a self-signed certificate for these names, in a folder that has none. Clients do not trust it unless they are told to.
-pub(crate) fn make(folder: &Utf8Path, names: &[&str]) -> Result<(), Failure> {
+pub(crate) fn create_self_signed(folder: &Utf8Path, names: &[&str]) -> Result<(), Failure> {
     let alternatives = names.iter().map(|name| match name.parse::<IpAddr>() {
         Ok(address) => format!("IP:{address}"),
         Err(_) => format!("DNS:{name}"),

@@ -13,18 +13,23 @@ use lurus_spec::plan::{Platform as _, Secret};
 use lurus_spec::targets::hosts::Hosts;
 
 use super::advice::{fetch_command, stepwise_change};
-use super::declared::{by_rollout, data_secrets, declared, in_urls, stepwise};
-use super::distribute::{DriftedCopy, copy, others};
+use super::declared::{
+    data_secrets, declared_secrets, deployed_by_rollout, secrets_in_urls, stepwise_secrets,
+};
+use super::distribute::{DriftedCopy, drifted_copies, write_copies};
 use super::file::{parent, read, write_private};
-use super::migrations::{separate, still_shared};
+use super::migrations::{shared_values_warning, split_local_store};
 use super::scope::{Scope, target_of};
-use super::store::{MissingPolicy, StoreEntries, complete, ended, header, olds, parse};
+use super::store::{
+    MissingPolicy, StoreEntries, add_missing_secrets, header, parse, pending_old_values,
+    with_rotation_ended,
+};
 use super::value::{validate, warn_of_syntax};
 use super::{copies, logins, previous_values, provided, sealed, tls};
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
-use crate::system::terminal::{WARNING, columns, count, eprint};
+use crate::system::terminal::{WARNING, align_columns, eprint, pluralize};
 
 /// The values of a cluster's secrets, and where they are.
 pub(crate) struct StoredSecrets {
@@ -34,7 +39,7 @@ pub(crate) struct StoredSecrets {
     missing: BTreeMap<String, String>,
     pub(super) store: Utf8PathBuf,
     /// The command that takes a value, if the store is sealed.
-    set: Option<String>,
+    set_command: Option<String>,
     /// The variables of the values that are new.
     pub(super) created: Vec<String>,
     /// Copies that had to be written.
@@ -66,8 +71,8 @@ impl StoredSecrets {
             .iter()
             .map(|(name, from)| format!("\n  {name}\t{from}"))
             .collect();
-        let lines = columns(&lines);
-        let enter = match &self.set {
+        let lines = align_columns(&lines);
+        let enter = match &self.set_command {
             Some(set) => format!("pipe each value into `{set} NAME`"),
             None => format!(
                 "write each value into {} after `NAME=`, unchanged and without quotes",
@@ -76,7 +81,7 @@ impl StoredSecrets {
         };
         Some(format!(
             "{} missing, which Lurus cannot generate:{lines}\n{enter}, and run the command again",
-            count(missing.len(), "third-party secret"),
+            pluralize(missing.len(), "third-party secret"),
         ))
     }
 }
@@ -87,15 +92,18 @@ pub(crate) fn ensure_deployed(workspace: &Workspace, compiled: &Compiled) -> Res
         Scope::Deployed,
         workspace.generated.join(compiled.name.as_str()),
     );
-    let (found, _) = parse(&read(&scope.store(&folder))?.unwrap_or_default());
+    let (found, _) = parse(&read(&scope.store_path(&folder))?.unwrap_or_default());
     let values = found
         .into_iter()
         .map(|(name, (value, _))| (name, value))
         .collect();
-    let others = others(compiled, scope, &folder, &values)?;
-    let carried = carried_out(compiled, &folder, &values)?;
-    let stepwise = stepwise(compiled).difference(&carried).cloned().collect();
-    refuse(workspace, compiled, scope, &stepwise, &others)
+    let others = drifted_copies(compiled, scope, &folder, &values)?;
+    let applied = already_applied(compiled, &folder, &values)?;
+    let stepwise = stepwise_secrets(compiled)
+        .difference(&applied)
+        .cloned()
+        .collect();
+    refuse_edited(workspace, compiled, scope, &stepwise, &others)
 }
 
 /// Fails if `secrets CLUSTER` would still add to the copy of a target, or update it.
@@ -112,12 +120,13 @@ pub(crate) fn ensure_copied(
         return Ok(());
     };
     let (copy, _) = parse(&read(&folder.join(target).join(".env"))?.unwrap_or_default());
-    let (found, _) = parse(&read(&scope.store(&folder))?.unwrap_or_default());
+    let (found, _) = parse(&read(&scope.store_path(&folder))?.unwrap_or_default());
     let values = BTreeMap::from_iter(found.into_iter().map(|(name, (value, _))| (name, value)));
-    let held =
-        &pinned_secrets(workspace, compiled, scope, EditPolicy::Refused) | &stepwise(compiled);
-    let mut names = &BTreeSet::from_iter(wanted.others(&copy, &values).into_keys()) - &held;
-    names.extend(wanted.missing(&copy).cloned());
+    let pinned = &pinned_secrets(workspace, compiled, scope, EditPolicy::Refused)
+        | &stepwise_secrets(compiled);
+    let mut names =
+        &BTreeSet::from_iter(wanted.differing_values(&copy, &values).into_keys()) - &pinned;
+    names.extend(wanted.missing_secrets(&copy).cloned());
     if names.is_empty() {
         return Ok(());
     }
@@ -134,7 +143,7 @@ pub(crate) enum EditPolicy {
     /// If a copy has another value, and no target has the edited one yet, nothing is written.
     Refused,
     /// Copies keep their values.
-    Held,
+    Pinned,
     /// They are copied.
     Copied,
 }
@@ -150,7 +159,7 @@ pub(crate) fn reconcile(
     absent: MissingPolicy,
 ) -> Result<StoredSecrets, Failure> {
     let edited = match scope {
-        Scope::Deployed => EditPolicy::Held,
+        Scope::Deployed => EditPolicy::Pinned,
         Scope::Local => EditPolicy::Refused,
     };
     update(workspace, compiled, scope, absent, edited)
@@ -168,15 +177,15 @@ pub(crate) fn update(
     // Two runs at once would create two values for one secret, and `gen` replaces the whole folder.
     let lock = Lock::exclusive(&workspace.generated)?;
     fs::create_dir_all(&folder)?;
-    let path = scope.store(&folder);
+    let path = scope.store_path(&folder);
     // If the rename came with another person's commit, the values here are still in the folder with the old name.
-    if compiled.known_as() != compiled.name.as_str() && !path.exists() {
-        lock.move_user_files(compiled.known_as(), compiled.name.as_str())?;
+    if compiled.deployed_name() != compiled.name.as_str() && !path.exists() {
+        lock.move_user_files(compiled.deployed_name(), compiled.name.as_str())?;
     }
-    separate(compiled, &folder)?;
+    split_local_store(compiled, &folder)?;
     let before = read(&path)?;
     let display_path = workspace.display_path(&path);
-    let secrets = declared(compiled, scope);
+    let secrets = declared_secrets(compiled, scope);
     let (mut found, mut problems) = parse(before.as_deref().unwrap_or_default());
     if scope == Scope::Local {
         found.remove(lurus_spec::targets::local::machine::PORT_OFFSET);
@@ -188,7 +197,7 @@ pub(crate) fn update(
         .collect();
     found.retain(|name, _| secrets.contains_key(name) || !all.contains(name));
     if problems.is_empty() {
-        problems = validate(&found, &secrets, &in_urls(compiled));
+        problems = validate(&found, &secrets, &secrets_in_urls(compiled));
         problems.extend(super::multiline::validate(&found, compiled));
     }
     if !problems.is_empty() {
@@ -196,8 +205,8 @@ pub(crate) fn update(
         let why = format!("{display_path} cannot be used:\n  {problems}");
         return Err(Failure::Machine(why));
     }
-    let olds = olds(before.as_deref().unwrap_or_default());
-    if let Some((name, old)) = olds
+    let old_values = pending_old_values(before.as_deref().unwrap_or_default());
+    if let Some((name, old)) = old_values
         .first_key_value()
         .filter(|_| edited != EditPolicy::Copied)
     {
@@ -206,7 +215,7 @@ pub(crate) fn update(
             old.command
         )));
     }
-    let stepwise = stepwise(compiled);
+    let stepwise = stepwise_secrets(compiled);
     refuse_renamed(&found, &secrets, &stepwise, display_path)?;
     if scope == Scope::Deployed && edited != EditPolicy::Copied {
         refuse_new_keys(compiled, &found, display_path)?;
@@ -218,11 +227,11 @@ pub(crate) fn update(
     }
     warn_of_syntax(&found, &secrets, display_path);
     let text = before.unwrap_or_else(|| header(&compiled.name, scope));
-    let (after, made) = complete(text, &found, &secrets, absent)?;
+    let (after, made) = add_missing_secrets(text, &found, &secrets, absent)?;
     // Whoever copies everything has given up the changes that had begun.
-    let after = olds
+    let after = old_values
         .keys()
-        .fold(after, |text, name| ended(&text, name, true));
+        .fold(after, |text, name| with_rotation_ended(&text, name, true));
     let values: BTreeMap<String, String> = found
         .into_iter()
         .map(|(name, (value, _))| (name, value))
@@ -230,27 +239,29 @@ pub(crate) fn update(
         .chain(made.clone())
         .collect();
     if edited == EditPolicy::Refused {
-        let carried = match scope {
-            Scope::Deployed => carried_out(compiled, &folder, &values)?,
+        let applied = match scope {
+            Scope::Deployed => already_applied(compiled, &folder, &values)?,
             Scope::Local => BTreeSet::new(),
         };
-        let others = others(compiled, scope, &folder, &values)?;
-        let (carried, pending) = stepwise
+        let others = drifted_copies(compiled, scope, &folder, &values)?;
+        let (applied, pending) = stepwise
             .iter()
             .cloned()
-            .partition(|name| carried.contains(name));
-        warn_of_stale(compiled, &others, &carried);
-        refuse(workspace, compiled, scope, &pending, &others)?;
+            .partition(|name| applied.contains(name));
+        warn_of_stale(compiled, &others, &applied);
+        refuse_edited(workspace, compiled, scope, &pending, &others)?;
     }
-    let held = pinned_secrets(workspace, compiled, scope, edited);
+    let pinned = pinned_secrets(workspace, compiled, scope, edited);
     if edited == EditPolicy::Refused {
-        let others = others(compiled, scope, &folder, &values)?;
-        warn_of_stale(compiled, &others, &(&held - &stepwise));
+        let others = drifted_copies(compiled, scope, &folder, &values)?;
+        warn_of_stale(compiled, &others, &(&pinned - &stepwise));
     }
     let after = match scope {
-        Scope::Deployed => previous_values::noted(compiled, &folder, after, |name| {
-            !held.contains(name) && !stepwise.contains(name)
-        })?,
+        Scope::Deployed => {
+            previous_values::with_previous_values(compiled, &folder, after, |name| {
+                !pinned.contains(name) && !stepwise.contains(name)
+            })?
+        }
         Scope::Local => after,
     };
     fs::create_dir_all(parent(&path))?;
@@ -261,15 +272,15 @@ pub(crate) fn update(
             .then(|| (name.clone(), from))
     });
     let missing = missing.collect();
-    let is_held = |name: &str| held.contains(name);
-    let is_wanted = |inside: &str| scope.has(inside);
-    let mut copies = copy(compiled, &folder, &values, is_wanted, is_held)?;
+    let is_pinned = |name: &str| pinned.contains(name);
+    let is_wanted = |copy_dir: &str| scope.has(copy_dir);
+    let mut copies = write_copies(compiled, &folder, &values, is_wanted, is_pinned)?;
     copies.extend(provided::provide(workspace, compiled, &folder, is_wanted)?);
     copies.extend(tls::provide_for(workspace, compiled, is_wanted)?);
     match scope {
         Scope::Deployed => warn_of_leftovers(workspace, compiled, &folder)?,
         Scope::Local => {
-            if let Some(why) = still_shared(workspace, compiled, &folder, &values) {
+            if let Some(why) = shared_values_warning(workspace, compiled, &folder, &values) {
                 eprint(&format!("{WARNING}warning:{WARNING:#} {why}\n"));
             }
         }
@@ -278,7 +289,7 @@ pub(crate) fn update(
         values,
         missing,
         store: path,
-        set: (scope == Scope::Deployed && sealed::is_sealed(workspace, compiled))
+        set_command: (scope == Scope::Deployed && sealed::is_sealed(workspace, compiled))
             .then(|| format!("cargo xtask secrets set {}", compiled.name)),
         created: made.into_keys().collect(),
         copies,
@@ -298,9 +309,10 @@ fn pinned_secrets(
         EditPolicy::Refused
             if scope == Scope::Deployed && sealed::is_sealed(workspace, compiled) =>
         {
-            &BTreeSet::from_iter(declared(compiled, scope).into_keys()) - &by_rollout(compiled)
+            &BTreeSet::from_iter(declared_secrets(compiled, scope).into_keys())
+                - &deployed_by_rollout(compiled)
         }
-        EditPolicy::Refused | EditPolicy::Held => stepwise(compiled),
+        EditPolicy::Refused | EditPolicy::Pinned => stepwise_secrets(compiled),
     }
 }
 
@@ -312,7 +324,7 @@ fn refuse_new_keys(
 ) -> Result<(), Failure> {
     let has = |name: &String| found.get(name).is_some_and(|(value, _)| !value.is_empty());
     let data = data_secrets(compiled);
-    let mut generated = declared(compiled, Scope::Deployed);
+    let mut generated = declared_secrets(compiled, Scope::Deployed);
     generated.retain(|_, secret| secret.given.is_none());
     let mut passwords = generated
         .keys()
@@ -373,34 +385,34 @@ fn refuse_renamed(
 
 /// The secrets whose values some copy has already: they were changed step by step on one target, and the others keep theirs.
 /// COMPAT(0.2.0): the copy of `local` counts too, because a rotation there changed this store.
-fn carried_out(
+fn already_applied(
     compiled: &Compiled,
     folder: &Utf8Path,
     values: &BTreeMap<String, String>,
 ) -> Result<BTreeSet<String>, Failure> {
-    let mut carried = BTreeSet::new();
-    for (inside, wanted) in copies::required_copies(compiled) {
-        let (before, _) = parse(&read(&folder.join(&inside).join(".env"))?.unwrap_or_default());
+    let mut applied = BTreeSet::new();
+    for (copy_dir, wanted) in copies::required_copies(compiled) {
+        let (before, _) = parse(&read(&folder.join(&copy_dir).join(".env"))?.unwrap_or_default());
         let (after, _) = parse(&wanted.text(values));
-        let is_there = |name: &String, value: &String| {
-            let there = before.get(name);
-            there.is_some_and(|(there, _)| there == value)
+        let is_stored = |name: &String, value: &String| {
+            let stored = before.get(name);
+            stored.is_some_and(|(stored, _)| stored == value)
         };
         let same = after
             .into_iter()
-            .filter(|(name, (value, _))| is_there(name, value));
-        carried.extend(same.map(|(name, _)| name));
+            .filter(|(name, (value, _))| is_stored(name, value));
+        applied.extend(same.map(|(name, _)| name));
     }
-    Ok(carried)
+    Ok(applied)
 }
 
 /// Warns about targets that still have the former value of a secret that was changed on another one.
-fn warn_of_stale(compiled: &Compiled, others: &[DriftedCopy], carried: &BTreeSet<String>) {
+fn warn_of_stale(compiled: &Compiled, others: &[DriftedCopy], applied: &BTreeSet<String>) {
     let mut previous: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
-    for (inside, other) in others {
-        let names = other.keys().filter(|name| carried.contains(*name));
+    for (copy_dir, other) in others {
+        let names = other.keys().filter(|name| applied.contains(*name));
         previous
-            .entry(target_of(inside))
+            .entry(target_of(copy_dir))
             .or_default()
             .extend(names.cloned());
     }
@@ -416,7 +428,7 @@ fn warn_of_stale(compiled: &Compiled, others: &[DriftedCopy], carried: &BTreeSet
 }
 
 /// Fails if one of these copies has another value of a secret that products change step by step.
-fn refuse(
+fn refuse_edited(
     workspace: &Workspace,
     compiled: &Compiled,
     scope: Scope,
@@ -424,10 +436,10 @@ fn refuse(
     others: &[DriftedCopy],
 ) -> Result<(), Failure> {
     let mut changed: BTreeMap<&str, &str> = BTreeMap::new();
-    for (inside, others) in others {
+    for (copy_dir, others) in others {
         let others = others.keys().filter(|name| stepwise.contains(*name));
         for name in others {
-            changed.entry(name).or_insert(inside);
+            changed.entry(name).or_insert(copy_dir);
         }
     }
     if changed.is_empty() {
@@ -435,8 +447,8 @@ fn refuse(
     }
     let cluster = &compiled.name;
     let folder = workspace.generated.join(cluster.as_str());
-    let lines = changed.iter().map(|(name, inside)| {
-        let copy = folder.join(inside).join(".env");
+    let lines = changed.iter().map(|(name, copy_dir)| {
+        let copy = folder.join(copy_dir).join(".env");
         format!(
             "\n  {name}: another value is in {}",
             workspace.display_path(&copy)
@@ -444,12 +456,15 @@ fn refuse(
     });
     let lines: String = lines.collect();
     let names: Vec<&str> = changed.keys().copied().collect();
-    let targets: BTreeSet<&str> = changed.values().map(|inside| target_of(inside)).collect();
+    let targets: BTreeSet<&str> = changed
+        .values()
+        .map(|copy_dir| target_of(copy_dir))
+        .collect();
     let rotate = targets
         .iter()
         .map(|target| format!("`{}`", stepwise_change(cluster.as_str(), &names, target)));
     let rotate = rotate.collect::<Vec<_>>().join(" or ");
-    let store = scope.store(&folder);
+    let store = scope.store_path(&folder);
     let store = workspace.display_path(&store);
     let fetch = targets.contains(Hosts.name()).then(|| {
         let fetch = fetch_command(cluster);

@@ -14,12 +14,12 @@ use lurus_spec::literal::Name;
 
 use self::change::{Values, changes};
 use super::advice::{fetch_command, stepwise_change};
-use super::declared::{by_rollout, declared, in_urls};
-use super::distribute::{copy, others};
+use super::declared::{declared_secrets, deployed_by_rollout, secrets_in_urls};
+use super::distribute::{drifted_copies, write_copies};
 use super::file::{parent, read, write_private};
-use super::migrations::separate;
+use super::migrations::split_local_store;
 use super::scope::{Scope, target_of};
-use super::store::{PreviousValue, ended, olds, parse, with_pending};
+use super::store::{PreviousValue, parse, pending_old_values, with_pending, with_rotation_ended};
 use super::value::validate;
 use super::{copies, previous_values, sealed, store};
 use crate::planner::rotation::Change;
@@ -45,7 +45,7 @@ impl Drop for Store<'_> {
 }
 
 /// A rotation that the operator has yet to confirm.
-pub(crate) struct Pending {
+pub(crate) struct PendingRotation {
     /// What the store had when it was planned.
     text: String,
     /// By the names of their variables.
@@ -82,45 +82,57 @@ impl<'a> Store<'a> {
     ) -> Result<(), Failure> {
         let (compiled, folder) = (self.compiled, self.folder());
         let _lock = Lock::exclusive(&self.workspace.generated)?;
-        separate(compiled, &folder)?;
+        split_local_store(compiled, &folder)?;
         let text = self.text()?;
-        let (values, names) = (self.values(&text)?, by_rollout(compiled));
-        if self.on == On::Local || !olds(&text).is_empty() {
+        let (values, names) = (self.values(&text)?, deployed_by_rollout(compiled));
+        if self.on == On::Local || !pending_old_values(&text).is_empty() {
             return Ok(());
         }
         let has_earlier = |name: &String| store::previous_values(&text, name).next().is_some();
         let mut running = Vec::new();
-        for (inside, wanted) in copies::required_copies(compiled) {
-            let host = inside.split_once('/').map(|(_, host)| host);
-            let is_left_out = without.iter().any(|down| Some(down.as_str()) == host);
-            if self.is_for_target(&inside) && !is_left_out && wanted.secrets().any(has_earlier) {
-                running.push((digests(host)?, inside, wanted));
+        for (copy_dir, wanted) in copies::required_copies(compiled) {
+            let host = copy_dir.split_once('/').map(|(_, host)| host);
+            let is_skipped = without.iter().any(|down| Some(down.as_str()) == host);
+            if self.is_for_target(&copy_dir) && !is_skipped && wanted.secrets().any(has_earlier) {
+                running.push((digests(host)?, copy_dir, wanted));
             }
         }
-        let text = previous_values::noted(compiled, &folder, text, |name| names.contains(name))?;
-        write_private(&self.store(), &text)?;
-        for (digests, inside, wanted) in running {
-            let there = previous_values::recognized(&text, &wanted, &digests);
-            let values = values.clone().into_iter().chain(there.clone()).collect();
-            let is_held = |name: &str| !there.contains_key(name);
-            copy(compiled, &folder, &values, |one| one == inside, is_held)?;
+        let text = previous_values::with_previous_values(compiled, &folder, text, |name| {
+            names.contains(name)
+        })?;
+        write_private(&self.store_path(), &text)?;
+        for (digests, copy_dir, wanted) in running {
+            let host_values = previous_values::recognized_values(&text, &wanted, &digests);
+            let values = values
+                .clone()
+                .into_iter()
+                .chain(host_values.clone())
+                .collect();
+            let is_pinned = |name: &str| !host_values.contains_key(name);
+            write_copies(compiled, &folder, &values, |one| one == copy_dir, is_pinned)?;
         }
         Ok(())
     }
 
     /// The secrets whose rotation has begun, and those that are named; all but the applications' keys if there are none of either.
-    pub(crate) fn pending(&self, names: &[String]) -> Result<(Pending, Vec<Change<'a>>), Failure> {
+    pub(crate) fn pending(
+        &self,
+        names: &[String],
+    ) -> Result<(PendingRotation, Vec<Change<'a>>), Failure> {
         let (plan, text) = (&self.compiled.plans[self.on.name()], self.text()?);
-        let (stored, olds) = (self.values(&text)?, olds(&text));
-        self.end_undeclared(&olds)?;
-        if let Some((name, old)) = olds.iter().find(|(_, old)| old.target() != self.on.name()) {
+        let (stored, old_values) = (self.values(&text)?, pending_old_values(&text));
+        self.end_undeclared(&old_values)?;
+        if let Some((name, old)) = old_values
+            .iter()
+            .find(|(_, old)| old.target() != self.on.name())
+        {
             return Err(Failure::Machine(format!(
                 "the rotation of {name} is unfinished on another target: first run `{}`",
                 old.command
             )));
         }
         let written = self.edited_values(&stored)?;
-        self.ensure_two_values(&olds, &written, &self.resume())?;
+        self.ensure_two_values(&old_values, &written, &self.resume_command())?;
         let (mut values, mut all) = (BTreeMap::new(), Vec::new());
         let display_path = self.display_path();
         for (secret, both) in changes(
@@ -129,74 +141,93 @@ impl<'a> Store<'a> {
             &display_path,
             names,
             &stored,
-            &olds,
+            &old_values,
             &written,
         )? {
             let mut change = Change::new(plan, self.on, secret);
-            change.is_resumed = olds.contains_key(&change.name);
-            change.is_distributed = change.is_resumed && !written.contains_key(&change.name);
+            change.is_resumed = old_values.contains_key(&change.variable);
+            change.is_distributed = change.is_resumed && !written.contains_key(&change.variable);
             if change.is_resumed {
-                let members = finished::members(&text, &change.name, &both.new);
-                change.finished = members.into_iter().map(str::to_owned).collect();
+                let members = finished::finished_members(&text, &change.variable, &both.new);
+                change.finished_members = members.into_iter().map(str::to_owned).collect();
             }
-            values.insert(change.name.clone(), both);
+            values.insert(change.variable.clone(), both);
             all.push(change);
         }
-        Ok((Pending { text, values }, all))
+        Ok((PendingRotation { text, values }, all))
     }
 
     /// Writes the new values, each with the old one in the next line.
-    pub(crate) fn begin(&self, pending: &Pending, changes: &[Change<'_>]) -> Result<(), Failure> {
+    pub(crate) fn begin(
+        &self,
+        pending: &PendingRotation,
+        changes: &[Change<'_>],
+    ) -> Result<(), Failure> {
         self.edit(|mut text| {
             if text != pending.text {
                 let why = "somebody has edited the secrets in the meantime";
                 return Err(Failure::Machine(why.to_owned()));
             }
             for Change {
-                name, is_resumed, ..
+                variable,
+                is_resumed,
+                ..
             } in changes
             {
-                let Values { new, old } = &pending.values[name];
+                let Values { new, old } = &pending.values[variable];
                 if !is_resumed {
-                    text = with_pending(&text, name, new, &self.old(old));
+                    text = with_pending(&text, variable, new, &self.previous_value(old));
                 }
                 // Members may get another value than in the last run.
-                text = finished::only(&text, name, new);
+                text = finished::retain_value(&text, variable, new);
             }
             Ok(text)
         })
     }
 
     /// Ends a rotation that has not reached its data store. The new value stays as a comment, in case only the answer was lost.
-    pub(crate) fn abort(&self, pending: &Pending, name: &str) -> Result<(), Failure> {
+    pub(crate) fn abort(&self, pending: &PendingRotation, name: &str) -> Result<(), Failure> {
         let Values { new, old } = &pending.values[name];
         self.edit(|text| {
-            let swapped = with_pending(&ended(&text, name, false), name, old, &self.old(new));
-            Ok(finished::without(&ended(&swapped, name, true), name))
+            let swapped = with_pending(
+                &with_rotation_ended(&text, name, false),
+                name,
+                old,
+                &self.previous_value(new),
+            );
+            Ok(finished::without_comment(
+                &with_rotation_ended(&swapped, name, true),
+                name,
+            ))
         })
     }
 
     /// Gives the copies of the target the value of one secret.
-    pub(crate) fn copy(&self, name: &str) -> Result<(), Failure> {
+    pub(crate) fn distribute_secret(&self, name: &str) -> Result<(), Failure> {
         let is_wanted = |folder: &str| self.is_for_target(folder);
-        let is_held = |other: &str| other != name;
+        let is_pinned = |other: &str| other != name;
         self.write(|| {
             let values = self.values(&self.text()?)?;
-            copy(self.compiled, &self.folder(), &values, is_wanted, is_held).map(drop)
+            write_copies(self.compiled, &self.folder(), &values, is_wanted, is_pinned).map(drop)
         })
     }
 
     /// Notes that members have the new values of these secrets.
-    pub(crate) fn note(
+    pub(crate) fn record_finished_members(
         &self,
-        pending: &Pending,
+        pending: &PendingRotation,
         names: &[&str],
         members: &[Name],
     ) -> Result<(), Failure> {
         self.edit(|mut text| {
             for name in names {
                 for member in members {
-                    text = finished::with(&text, name, &pending.values[*name].new, member.as_str());
+                    text = finished::with_member(
+                        &text,
+                        name,
+                        &pending.values[*name].new,
+                        member.as_str(),
+                    );
                 }
             }
             Ok(text)
@@ -205,8 +236,16 @@ impl<'a> Store<'a> {
 
     /// Forgets the old value, unless data may still need it.
     pub(crate) fn end(&self, change: &Change<'_>) -> Result<(), Failure> {
-        let (name, is_needed) = (&change.name, change.secret.in_data || change.is_key);
-        self.edit(|text| Ok(finished::without(&ended(&text, name, is_needed), name)))
+        let (name, is_needed) = (
+            &change.variable,
+            change.secret.is_stored_in_data || change.is_encryption_key,
+        );
+        self.edit(|text| {
+            Ok(finished::without_comment(
+                &with_rotation_ended(&text, name, is_needed),
+                name,
+            ))
+        })
     }
 
     /// Where the old value of a key is after its rotation.
@@ -215,24 +254,24 @@ impl<'a> Store<'a> {
     }
 
     /// The command that resumes a rotation.
-    pub(crate) fn resume(&self) -> String {
+    pub(crate) fn resume_command(&self) -> String {
         stepwise_change(self.compiled.name.as_str(), &[], self.on.name())
     }
 
-    fn old(&self, value: &str) -> PreviousValue {
+    fn previous_value(&self, value: &str) -> PreviousValue {
         PreviousValue {
             value: value.to_owned(),
-            command: self.resume(),
+            command: self.resume_command(),
         }
     }
 
     /// Its path, for messages.
     pub(crate) fn display_path(&self) -> Utf8PathBuf {
-        self.workspace.display_path(&self.store()).to_owned()
+        self.workspace.display_path(&self.store_path()).to_owned()
     }
 
     /// Says if a host has other files or secrets than this clone, given the digest of each file there.
-    pub(crate) fn difference(
+    pub(crate) fn host_drift(
         &self,
         host: &str,
         digests: &BTreeMap<String, String>,
@@ -257,7 +296,7 @@ impl<'a> Store<'a> {
     /// Refuses a value that was edited after members had got the one before it. Steps know only one old value.
     fn ensure_two_values(
         &self,
-        olds: &BTreeMap<String, PreviousValue>,
+        old_values: &BTreeMap<String, PreviousValue>,
         written: &BTreeMap<String, String>,
         go_on: &str,
     ) -> Result<(), Failure> {
@@ -265,25 +304,25 @@ impl<'a> Store<'a> {
             let written = written.get(name);
             written.is_some_and(|written| *written != old.value)
         };
-        let Some((name, _)) = olds.iter().find(|(name, old)| is_third(name, old)) else {
+        let Some((name, _)) = old_values.iter().find(|(name, old)| is_third(name, old)) else {
             return Ok(());
         };
         let copies = self.folder().join(self.on.name());
         Err(Failure::Machine(format!(
             "{name} was edited during its rotation, and members have two other values: copy its value from the .env files in {} into {}, and run `{go_on}`",
             self.workspace.display_path(&copies),
-            self.workspace.display_path(&self.store())
+            self.workspace.display_path(&self.store_path())
         )))
     }
 
     /// Ends changes of secrets that their target does not have any more: nobody can go on with them, and `up` waits for their end.
-    fn end_undeclared(&self, olds: &BTreeMap<String, PreviousValue>) -> Result<(), Failure> {
+    fn end_undeclared(&self, old_values: &BTreeMap<String, PreviousValue>) -> Result<(), Failure> {
         let is_there = |name: &str, old: &PreviousValue| {
             let plan = self.compiled.plans.get(old.target());
             let mut secrets = plan.into_iter().flat_map(|plan| &plan.secrets);
             secrets.any(|secret| secret.name.env_name().as_str() == name)
         };
-        let removed = olds.iter().filter(|(name, old)| !is_there(name, old));
+        let removed = old_values.iter().filter(|(name, old)| !is_there(name, old));
         let removed: Vec<&str> = removed.map(|(name, _)| name.as_str()).collect();
         if removed.is_empty() {
             return Ok(());
@@ -291,7 +330,7 @@ impl<'a> Store<'a> {
         self.edit(|text| {
             let names = removed.iter();
             Ok(names.fold(text, |text, name| {
-                finished::without(&ended(&text, name, true), name)
+                finished::without_comment(&with_rotation_ended(&text, name, true), name)
             }))
         })?;
         Err(Failure::Machine(format!(
@@ -302,15 +341,15 @@ impl<'a> Store<'a> {
 
     /// The text of the store.
     fn text(&self) -> Result<String, Failure> {
-        let path = self.store();
+        let path = self.store_path();
         read(&path)?.ok_or_else(|| {
-            let then = match self.on {
+            let next_step = match self.on {
                 On::Hosts => format!("run `{}`", fetch_command(&self.compiled.name)),
                 On::Local => format!("`cargo xtask up {}` creates it", self.compiled.name),
                 On::K3s => "it is on the machine from which the cluster was started".to_owned(),
             };
             Failure::Machine(format!(
-                "there is no {}: {then}",
+                "there is no {}: {next_step}",
                 self.workspace.display_path(&path)
             ))
         })
@@ -320,8 +359,8 @@ impl<'a> Store<'a> {
         Scope::of(self.on.name())
     }
 
-    fn store(&self) -> Utf8PathBuf {
-        self.scope().store(&self.folder())
+    fn store_path(&self) -> Utf8PathBuf {
+        self.scope().store_path(&self.folder())
     }
 
     fn folder(&self) -> Utf8PathBuf {
@@ -331,7 +370,7 @@ impl<'a> Store<'a> {
 
     /// Changes the text of the store.
     fn edit(&self, change: impl FnOnce(String) -> Result<String, Failure>) -> Result<(), Failure> {
-        self.write(|| write_private(&self.store(), &change(self.text()?)?).map(drop))
+        self.write(|| write_private(&self.store_path(), &change(self.text()?)?).map(drop))
     }
 
     /// Changes files of the store or its copies. They are sealed before any member gets them.
@@ -354,12 +393,12 @@ impl<'a> Store<'a> {
         if problems.is_empty() {
             problems = validate(
                 &found,
-                &declared(compiled, self.scope()),
-                &in_urls(compiled),
+                &declared_secrets(compiled, self.scope()),
+                &secrets_in_urls(compiled),
             );
         }
         if !problems.is_empty() {
-            let path = self.store();
+            let path = self.store_path();
             return Err(Failure::Machine(format!(
                 "{} cannot be used:\n  {}",
                 self.workspace.display_path(&path),
@@ -375,11 +414,11 @@ impl<'a> Store<'a> {
         &self,
         values: &BTreeMap<String, String>,
     ) -> Result<BTreeMap<String, String>, Failure> {
-        let others = others(self.compiled, self.scope(), &self.folder(), values)?;
-        let here = others
+        let others = drifted_copies(self.compiled, self.scope(), &self.folder(), values)?;
+        let local = others
             .into_iter()
             .filter(|(folder, _)| self.is_for_target(folder));
-        Ok(here.flat_map(|(_, others)| others).collect())
+        Ok(local.flat_map(|(_, others)| others).collect())
     }
 
     /// Whether a copy in this folder is for the target.
@@ -389,9 +428,9 @@ impl<'a> Store<'a> {
 
     /// Names the other targets whose files have the old values: the cluster may run there too.
     pub(crate) fn other_targets(&self, changes: &[Change<'_>]) -> Result<String, Failure> {
-        let names = Vec::from_iter(changes.iter().map(|change| change.name.as_str()));
+        let names = Vec::from_iter(changes.iter().map(|change| change.variable.as_str()));
         let values = self.values(&self.text()?)?;
-        let others = others(self.compiled, self.scope(), &self.folder(), &values)?;
+        let others = drifted_copies(self.compiled, self.scope(), &self.folder(), &values)?;
         let mut previous: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for (folder, others) in &others {
             let kept = names.iter().filter(|name| others.contains_key(**name));

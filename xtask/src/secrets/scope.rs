@@ -32,7 +32,7 @@ impl Scope {
     }
 
     /// Its store, given the folder of the cluster.
-    pub(crate) fn store(self, folder: &Utf8Path) -> Utf8PathBuf {
+    pub(crate) fn store_path(self, folder: &Utf8Path) -> Utf8PathBuf {
         match self {
             Self::Deployed => folder.join(Hosts.secrets_file()),
             Self::Local => folder.join(Local.secrets_file()),
@@ -40,8 +40,8 @@ impl Scope {
     }
 
     /// Whether a target, or a folder below it, belongs to it.
-    pub(super) fn has(self, inside: &str) -> bool {
-        Self::of(target_of(inside)) == self
+    pub(super) fn has(self, copy_dir: &str) -> bool {
+        Self::of(target_of(copy_dir)) == self
     }
 
     pub(super) fn plans(self, compiled: &Compiled) -> impl Iterator<Item = &Plan> {
@@ -54,6 +54,6 @@ impl Scope {
 }
 
 /// The target of the copy in this folder.
-pub(super) fn target_of(inside: &str) -> &str {
-    inside.split('/').next().unwrap_or(inside)
+pub(super) fn target_of(copy_dir: &str) -> &str {
+    copy_dir.split('/').next().unwrap_or(copy_dir)
 }

@@ -16,12 +16,12 @@ use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
 
 /// The copy is deleted when this is dropped.
-pub(crate) struct Scratch {
+pub(crate) struct ScratchCopy {
     _folder: TempDir,
     pub(crate) workspace: Workspace,
 }
 
-impl Scratch {
+impl ScratchCopy {
     pub(crate) fn of(original: &Workspace, compiled: &Compiled) -> Result<Self, Failure> {
         let private = std::fs::Permissions::from_mode(0o700);
         let folder = tempfile::Builder::new().permissions(private).tempdir()?;
@@ -29,10 +29,10 @@ impl Scratch {
         let workspace = Workspace {
             generated: root.join("generated"),
             root,
-            copy_of: Some(original.generated.clone()),
+            original_generated: Some(original.generated.clone()),
             ..original.clone()
         };
-        let mut clusters = vec![compiled.name.as_str(), compiled.known_as()];
+        let mut clusters = vec![compiled.name.as_str(), compiled.deployed_name()];
         clusters.dedup();
         for cluster in clusters {
             let from = original.generated.join(cluster);
@@ -43,7 +43,7 @@ impl Scratch {
             }
         }
         // These are only read.
-        symlink(original.secrets(), workspace.secrets())?;
+        symlink(original.secrets_dir(), workspace.secrets_dir())?;
         for file in [migrations::SHARED_KUBECONFIG, migrations::SHARED_TOKEN] {
             let own = original.generated.with_file_name(file);
             symlink(own, workspace.root.join(file))?;
@@ -55,7 +55,7 @@ impl Scratch {
     }
 
     /// A copy with the current secrets of a target, if they are sealed.
-    pub(crate) fn opened(
+    pub(crate) fn with_unsealed(
         original: &Workspace,
         compiled: &Compiled,
         scope: Scope,
@@ -77,8 +77,10 @@ impl Scratch {
     ) -> Result<(), Failure> {
         let cluster = compiled.name.as_str();
         let [own, other] = [&self.workspace, original].map(|one| one.generated.join(cluster));
-        let is_bookkeeping =
-            |file: &str| file.ends_with(tls::NOTE) || file == format!("{FOLDER}/{}", sealed::INDEX);
+        let is_bookkeeping = |file: &str| {
+            file.ends_with(tls::INSPECTION_CACHE_FILE)
+                || file == format!("{FOLDER}/{}", sealed::INDEX_FILE)
+        };
         for file in files_below(&own)? {
             if !is_bookkeeping(&file)
                 && fs::read(other.join(&file)).ok() != Some(fs::read(own.join(&file))?)

@@ -32,20 +32,20 @@ mod working_copy;
 
 use lurus_spec::Compiled;
 
-use self::folder::Folder;
-pub(super) use self::index::INDEX;
+use self::folder::SealedFolder;
+pub(super) use self::index::INDEX_FILE;
 use self::key::Keyring;
 pub(crate) use self::lint::lint;
 pub(super) use self::recover::recover;
-pub(crate) use self::save::{remind, save, save_first, unshared};
+pub(crate) use self::save::{remind_to_commit, save, save_first_value, unshared_items};
 pub(crate) use self::team::{add_reader, remove_reader, seal};
-pub(crate) use self::winner::Conflicts;
+pub(crate) use self::winner::ConflictPolicy;
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
 
 pub(crate) fn is_sealed(workspace: &Workspace, compiled: &Compiled) -> bool {
-    Folder::of(workspace, compiled).exists()
+    SealedFolder::of(workspace, compiled).exists()
 }
 
 /// The names of the readers, if the cluster is sealed.
@@ -53,17 +53,22 @@ pub(super) fn reader_names(
     workspace: &Workspace,
     compiled: &Compiled,
 ) -> Result<Option<String>, Failure> {
-    let folder = Folder::of(workspace, compiled);
+    let folder = SealedFolder::of(workspace, compiled);
     let listed = folder.exists().then(|| folder.readers()).transpose()?;
-    Ok(listed.as_ref().map(readers::names))
+    Ok(listed.as_ref().map(readers::format_names))
 }
 
 /// Brings the working copy up to the sealed files. It needs a reader's key only if they have changed, and generates nothing.
 pub(crate) fn open(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
-    let folder = Folder::of(workspace, compiled);
+    let folder = SealedFolder::of(workspace, compiled);
     if !folder.exists() {
         return Ok(());
     }
     let lock = Lock::exclusive(&workspace.generated)?;
-    merge::merge(&folder, &lock, &mut Keyring::default(), Conflicts::Refused)
+    merge::merge(
+        &folder,
+        &lock,
+        &mut Keyring::default(),
+        ConflictPolicy::Refused,
+    )
 }

@@ -10,8 +10,8 @@ use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::text_file;
 
 use super::advice::stepwise_change;
-use super::declared::{by_rollout, data_secrets, declared, in_urls};
-use super::distribute::others;
+use super::declared::{data_secrets, declared_secrets, deployed_by_rollout, secrets_in_urls};
+use super::distribute::drifted_copies;
 use super::file::write_private;
 use super::scope::{Scope, target_of};
 use super::store::{self, StoreEntries};
@@ -27,37 +27,38 @@ const MAX_LENGTH: usize = 64 * 1024;
 
 pub(crate) fn set(workspace: &Workspace, compiled: &Compiled, name: &str) -> Result<(), Failure> {
     let (cluster, scope) = (&compiled.name, Scope::Deployed);
-    let secrets = declared(compiled, scope);
+    let secrets = declared_secrets(compiled, scope);
     if name.contains('=') || io::stdin().is_terminal() {
         return Err(Failure::Usage(format!(
             "the value comes from a pipe or a file, so that it is not shown: `cargo xtask secrets set {cluster} NAME < FILE`"
         )));
     }
     let name = &variable(cluster, &Vec::from_iter(secrets.keys().cloned()), name)?;
-    let value = &input()?;
+    let value = &read_input()?;
     let found = StoreEntries::from([(name.clone(), (value.clone(), 1))]);
     let mut problems = multiline::validate(&found, compiled);
-    problems.extend(validate(&found, &secrets, &in_urls(compiled)));
+    problems.extend(validate(&found, &secrets, &secrets_in_urls(compiled)));
     if let Some(why) = problems.first() {
         return Err(Failure::Machine(format!("standard input, {why}")));
     }
     let mut message = format!("{SUCCESS}set:{SUCCESS:#} {name} of {cluster}\n");
-    if !sealed::save_first(workspace, compiled, name, value)? {
+    if !sealed::save_first_value(workspace, compiled, name, value)? {
         sealed::open(workspace, compiled)?;
         for target in replace(workspace, compiled, name, value, &mut message)? {
             let rotate = stepwise_change(cluster.as_str(), &[name], &target);
-            let command = match target == Hosts.name() && by_rollout(compiled).contains(name) {
-                true => format!("cargo xtask rollout {cluster}"),
-                false => rotate,
-            };
+            let command =
+                match target == Hosts.name() && deployed_by_rollout(compiled).contains(name) {
+                    true => format!("cargo xtask rollout {cluster}"),
+                    false => rotate,
+                };
             message += &format!("  if {cluster} runs on {target}, `{command}` deploys it\n");
         }
     }
     print(&message)?;
-    sealed::remind(workspace, compiled)
+    sealed::remind_to_commit(workspace, compiled)
 }
 
-fn input() -> Result<String, Failure> {
+fn read_input() -> Result<String, Failure> {
     let mut bytes = Vec::new();
     let limit = MAX_LENGTH as u64 + 1;
     io::stdin().take(limit).read_to_end(&mut bytes)?;
@@ -68,7 +69,7 @@ fn input() -> Result<String, Failure> {
         Ok("") => "is empty: check the command that prints it",
         // Its file gets every byte, also the last line break.
         Ok(text) if text.contains('\n') => {
-            match multiline::escaped(&String::from_utf8_lossy(&bytes)) {
+            match multiline::escape_multiline(&String::from_utf8_lossy(&bytes)) {
                 value if value.len() > MAX_LENGTH => "is longer than 64 KiB",
                 value => return Ok(value),
             }
@@ -90,7 +91,7 @@ fn replace(
 ) -> Result<BTreeSet<String>, Failure> {
     let lock = Lock::exclusive(&workspace.generated)?;
     let folder = workspace.generated.join(compiled.name.as_str());
-    let path = Scope::Deployed.store(&folder);
+    let path = Scope::Deployed.store_path(&folder);
     if !path.exists() {
         return Err(Failure::Machine(format!(
             "there is no {}: first run `cargo xtask secrets {}`",
@@ -99,7 +100,7 @@ fn replace(
         )));
     }
     let text = fs::read_to_string(&path)?;
-    if let Some(old) = store::olds(&text).get(name) {
+    if let Some(old) = store::pending_old_values(&text).get(name) {
         return Err(Failure::Machine(format!(
             "the rotation of {name} is unfinished: run `{}` to resume",
             old.command
@@ -109,7 +110,7 @@ fn replace(
     if let Some(old) = store::values(store::parse(&text).0).get(name)
         && old != value
     {
-        if by_rollout(compiled).contains(name) {
+        if deployed_by_rollout(compiled).contains(name) {
             // A pipeline may have deployed it, whatever the copies have.
             changed = store::with_replaced(&changed, name, old);
         } else if data_secrets(compiled).keys.contains(name) {
@@ -119,11 +120,11 @@ fn replace(
     }
     write_private(&path, &changed)?;
     let values = [(name.to_owned(), value.to_owned())].into();
-    let copies = others(compiled, Scope::Deployed, &folder, &values)?.into_iter();
-    previous_values::catch_up(compiled, &folder)?;
+    let copies = drifted_copies(compiled, Scope::Deployed, &folder, &values)?.into_iter();
+    previous_values::update_copies(compiled, &folder)?;
     sealed::save(workspace, compiled, &lock)?;
-    let behind = copies.filter(|(_, others)| !others.is_empty());
-    Ok(behind
-        .map(|(inside, _)| target_of(&inside).to_owned())
+    let outdated = copies.filter(|(_, others)| !others.is_empty());
+    Ok(outdated
+        .map(|(copy_dir, _)| target_of(&copy_dir).to_owned())
         .collect())
 }

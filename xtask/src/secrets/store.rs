@@ -9,8 +9,8 @@ use lurus_spec::plan::{Platform as _, Secret};
 use lurus_spec::targets::local::Local;
 use lurus_spec::text_file::{self, Dialect};
 
-use super::advice::ON;
-use super::key_format::random;
+use super::advice::TARGET_PREFIX;
+use super::key_format::random_value;
 use super::scope::Scope;
 use crate::migrations::rotation_command;
 use crate::system::outcome::Failure;
@@ -23,7 +23,7 @@ pub(crate) type StoreEntries = BTreeMap<String, (String, usize)>;
 pub(crate) fn parse(text: &str) -> (StoreEntries, Vec<String>) {
     let mut found = StoreEntries::new();
     let mut problems = Vec::new();
-    for (number, variable) in text_file::variables(text, Dialect::Verbatim) {
+    for (number, variable) in text_file::parse_variables(text, Dialect::Verbatim) {
         let pair = variable.filter(|(name, _)| {
             name.parse::<EnvName>()
                 .is_ok_and(|name| name.is_upper_case())
@@ -62,7 +62,7 @@ pub(super) fn header(cluster: &Name, scope: Scope) -> String {
 pub(super) fn with_value(text: &str, name: &str, value: &str) -> String {
     let new = format!("{name}={value}\n");
     let is_own = |line: &str| line.split_once('=').is_some_and(|(own, _)| own == name);
-    let text = changed(text, |line| is_own(line).then(|| new.clone()));
+    let text = replace_lines(text, |line| is_own(line).then(|| new.clone()));
     match text.lines().any(is_own) {
         true => text,
         false => text + &new,
@@ -77,7 +77,7 @@ pub(super) fn values(found: StoreEntries) -> BTreeMap<String, String> {
 
 /// The text of the store with a new line for each secret that does not have one, and the generated values. The new line of a
 /// secret that others issue is empty, so that a person can enter the value.
-pub(super) fn complete(
+pub(super) fn add_missing_secrets(
     mut text: String,
     found: &StoreEntries,
     secrets: &BTreeMap<String, &Secret>,
@@ -86,7 +86,7 @@ pub(super) fn complete(
     if !text.is_empty() && !text.ends_with('\n') {
         text.push('\n');
     }
-    let mut made = BTreeMap::new();
+    let mut created = BTreeMap::new();
     for (name, secret) in secrets {
         if found.contains_key(name) {
             continue;
@@ -97,18 +97,18 @@ pub(super) fn complete(
         };
         text += &format!("\n# {}: {}\n", secret.owner, one_line(&secret.purpose));
         match &secret.given {
-            Some(from) if absent == MissingPolicy::Named => {
+            Some(from) if absent == MissingPolicy::Report => {
                 let from = one_line(from);
                 text += &format!("# Enter the value unchanged, without quotes: {from}\n{name}=\n");
             }
             Some(_) | None => {
-                let value = random(secret.form)?;
+                let value = random_value(secret.form)?;
                 text += &format!("{name}={value}\n");
-                made.insert(name.clone(), value);
+                created.insert(name.clone(), value);
             }
         }
     }
-    Ok((text, made))
+    Ok((text, created))
 }
 
 /// What a secret was before its change began.
@@ -122,27 +122,27 @@ pub(super) struct PreviousValue {
 impl PreviousValue {
     /// Where the change is carried out.
     pub(super) fn target(&self) -> &str {
-        let option = self.command.split_once(ON);
+        let option = self.command.split_once(TARGET_PREFIX);
         option.map_or(Local.name(), |(_, target)| target)
     }
 }
 
 /// The parts of the comment with an old value. People read it, and releases that do not know it skip it.
-const OLD: [&str; 2] = ["# Old value, needed until `", "` has ended: "];
+const OLD_VALUE_COMMENT: [&str; 2] = ["# Old value, needed until `", "` has ended: "];
 
 /// The comment with the old value of a secret that data keeps: backups, for example, need the one that they were made with.
-const FORMER: &str = "# Former value; delete this line once no data needs it: ";
+const FORMER_VALUE_COMMENT: &str = "# Former value; delete this line once no data needs it: ";
 
 /// How the comment with the progress of a rotation begins. Releases that do not know it skip it.
-pub(super) const MEMBERS: &str = "# Members that have the new value of ";
+pub(super) const PROGRESS_COMMENT: &str = "# Members that have the new value of ";
 
 /// The comment with a value that was replaced without a rotation.
-const REPLACED: &str = "# Earlier value; delete this line once no host has it: ";
+const REPLACED_COMMENT: &str = "# Earlier value; delete this line once no host has it: ";
 
 /// The values that a secret had before.
 pub(super) fn previous_values<'t>(text: &'t str, name: &'t str) -> impl Iterator<Item = &'t str> {
     text.lines().filter_map(move |line| {
-        line.strip_prefix(REPLACED)?
+        line.strip_prefix(REPLACED_COMMENT)?
             .strip_prefix(name)?
             .strip_prefix('=')
     })
@@ -150,12 +150,12 @@ pub(super) fn previous_values<'t>(text: &'t str, name: &'t str) -> impl Iterator
 
 /// The text with one more of them, below the secret's line.
 pub(super) fn with_replaced(text: &str, name: &str, value: &str) -> String {
-    with_comment(text, name, &format!("{REPLACED}{name}={value}"))
+    with_comment(text, name, &format!("{REPLACED_COMMENT}{name}={value}"))
 }
 
 /// The text with a value that data may still need, below the secret's line.
 pub(super) fn with_former(text: &str, name: &str, value: &str) -> String {
-    with_comment(text, name, &format!("{FORMER}{name}={value}"))
+    with_comment(text, name, &format!("{FORMER_VALUE_COMMENT}{name}={value}"))
 }
 
 /// The line that tells the operator where such a value is.
@@ -167,17 +167,17 @@ fn with_comment(text: &str, name: &str, comment: &str) -> String {
     if text.lines().any(|line| line == comment) {
         return text.to_owned();
     }
-    changed(text, |line| {
+    replace_lines(text, |line| {
         let is_own = line.split_once('=').is_some_and(|(own, _)| own == name);
         is_own.then(|| format!("{line}\n{comment}\n"))
     })
 }
 
 /// The secret that a comment of a rotation is about.
-fn subject(line: &str) -> Option<&str> {
-    let [begin, middle] = OLD;
+fn comment_subject(line: &str) -> Option<&str> {
+    let [begin, middle] = OLD_VALUE_COMMENT;
     let old = || Some(line.strip_prefix(begin)?.split_once(middle)?.1);
-    let rest = [FORMER, MEMBERS, REPLACED]
+    let rest = [FORMER_VALUE_COMMENT, PROGRESS_COMMENT, REPLACED_COMMENT]
         .into_iter()
         .find_map(|begin| line.strip_prefix(begin));
     rest.or_else(old)?.split(['=', ' ']).next()
@@ -185,22 +185,24 @@ fn subject(line: &str) -> Option<&str> {
 
 /// The comments that rotations have left about a secret.
 pub(super) fn comments_of(text: &str, name: &str) -> String {
-    changed(text, |line| (subject(line) != Some(name)).then(String::new))
+    replace_lines(text, |line| {
+        (comment_subject(line) != Some(name)).then(String::new)
+    })
 }
 
 /// The text with these lines in the place of a secret's value and of [its comments](comments_of).
 pub(super) fn with_lines(text: &str, name: &str, lines: &str) -> String {
     let empty = format!("{name}=");
-    changed(&with_value(text, name, ""), |line| match line == empty {
+    replace_lines(&with_value(text, name, ""), |line| match line == empty {
         true => Some(lines.to_owned()),
-        false => (subject(line) == Some(name)).then(String::new),
+        false => (comment_subject(line) == Some(name)).then(String::new),
     })
 }
 
 /// The old values of the secrets that are being changed.
-pub(super) fn olds(text: &str) -> BTreeMap<String, PreviousValue> {
+pub(super) fn pending_old_values(text: &str) -> BTreeMap<String, PreviousValue> {
     let lines = text.lines().filter_map(|line| {
-        let [begin, middle] = OLD;
+        let [begin, middle] = OLD_VALUE_COMMENT;
         let (command, pair) = line.strip_prefix(begin)?.split_once(middle)?;
         let (name, value) = pair.split_once('=')?;
         let (value, command) = (value.to_owned(), rotation_command(command));
@@ -211,21 +213,21 @@ pub(super) fn olds(text: &str) -> BTreeMap<String, PreviousValue> {
 
 /// The text with a new value for a secret, and its old one in the line below.
 pub(super) fn with_pending(text: &str, name: &str, new: &str, old: &PreviousValue) -> String {
-    let [begin, middle] = OLD;
+    let [begin, middle] = OLD_VALUE_COMMENT;
     let PreviousValue { value, command } = old;
-    changed(text, |line| {
+    replace_lines(text, |line| {
         let is_own = line.split_once('=').is_some_and(|(own, _)| own == name);
         is_own.then(|| format!("{name}={new}\n{begin}{command}{middle}{name}={value}\n"))
     })
 }
 
 /// The text without the old value of a secret, or with another comment about it if data may still need it.
-pub(super) fn ended(text: &str, name: &str, in_data: bool) -> String {
-    let [begin, middle] = OLD;
-    changed(text, |line| {
+pub(super) fn with_rotation_ended(text: &str, name: &str, in_data: bool) -> String {
+    let [begin, middle] = OLD_VALUE_COMMENT;
+    replace_lines(text, |line| {
         let (_, pair) = line.strip_prefix(begin)?.split_once(middle)?;
         let is_own = pair.split_once('=').is_some_and(|(own, _)| own == name);
-        let previous = format!("{FORMER}{pair}\n");
+        let previous = format!("{FORMER_VALUE_COMMENT}{pair}\n");
         is_own.then(|| match in_data && !text.contains(&previous) {
             true => previous,
             false => String::new(),
@@ -234,7 +236,7 @@ pub(super) fn ended(text: &str, name: &str, in_data: bool) -> String {
 }
 
 /// The text with other lines in the place of those for which `change` returns some.
-fn changed(text: &str, change: impl Fn(&str) -> Option<String>) -> String {
+fn replace_lines(text: &str, change: impl Fn(&str) -> Option<String>) -> String {
     let lines = text_file::content(text).lines();
     lines
         .map(|line| change(line).unwrap_or_else(|| format!("{line}\n")))
@@ -245,7 +247,7 @@ fn changed(text: &str, change: impl Fn(&str) -> Option<String>) -> String {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MissingPolicy {
     /// It has no value, and is reported as missing.
-    Named,
+    Report,
     /// It gets a random value, for a test that does not contact other systems.
     Placeholder,
 }
@@ -262,7 +264,7 @@ pub(super) mod tests {
             purpose: "a test".into(),
             given: given.map(Words::from),
             form: None,
-            in_data: false,
+            is_stored_in_data: false,
             owner: "web".parse().unwrap(),
             origin: Origin::caller(),
         }
@@ -287,17 +289,17 @@ pub(super) mod tests {
         let (own, given) = (secret("own", None), secret("hook", Some("its console")));
         let secrets = BTreeMap::from([("HOOK".to_owned(), &given), ("OWN".to_owned(), &own)]);
         let complete = |found: &StoreEntries, absent: MissingPolicy| {
-            complete(String::new(), found, &secrets, absent).unwrap()
+            add_missing_secrets(String::new(), found, &secrets, absent).unwrap()
         };
-        let (text, made) = complete(&StoreEntries::new(), MissingPolicy::Named);
-        assert_eq!(made.keys().collect::<Vec<_>>(), ["OWN"]);
+        let (text, created) = complete(&StoreEntries::new(), MissingPolicy::Report);
+        assert_eq!(created.keys().collect::<Vec<_>>(), ["OWN"]);
         assert!(text.contains("its console\nHOOK=\n"));
         // Its line is there once, before and after the value is entered.
-        let (text, _) = complete(&parse(&text).0, MissingPolicy::Named);
+        let (text, _) = complete(&parse(&text).0, MissingPolicy::Report);
         assert!(!text.contains("HOOK"));
         // A test does not ask for values from others.
-        let (_, made) = complete(&StoreEntries::new(), MissingPolicy::Placeholder);
-        assert_eq!(made.len(), 2);
+        let (_, created) = complete(&StoreEntries::new(), MissingPolicy::Placeholder);
+        assert_eq!(created.len(), 2);
     }
 
     #[test]
@@ -316,20 +318,23 @@ pub(super) mod tests {
             command: old.command + " --on local",
             ..old
         };
-        assert_eq!(olds(&begun), BTreeMap::from([("A".to_owned(), old)]));
+        assert_eq!(
+            pending_old_values(&begun),
+            BTreeMap::from([("A".to_owned(), old)])
+        );
         // A release that does not know of it reads the new value.
         assert_eq!(parse(&begun).0["A"].0, "it's `new`");
-        assert_eq!(ended(&begun, "B", false), begun);
+        assert_eq!(with_rotation_ended(&begun, "B", false), begun);
         let text = "# mine\nA=it's `new`\nAB=2\n";
-        assert_eq!(ended(&begun, "A", false), text);
+        assert_eq!(with_rotation_ended(&begun, "A", false), text);
         // Another clone gets all that it needs to resume, and loses it when the rotation has ended.
-        let begun = format!("{begun}{MEMBERS}A (0123abcd): pg-1\n");
+        let begun = format!("{begun}{PROGRESS_COMMENT}A (0123abcd): pg-1\n");
         let item = format!("A=it's `new`\n{}", comments_of(&begun, "A"));
         let other = with_lines(text, "A", &item);
-        assert!(olds(&other) == olds(&begun) && other.contains("pg-1"));
+        assert!(pending_old_values(&other) == pending_old_values(&begun) && other.contains("pg-1"));
         assert_eq!(comments_of(&other, "AB"), "");
         assert_eq!(with_lines(&other, "A", "A=it's `new`\n"), text);
-        let kept = ended(&begun, "A", true);
-        assert!(kept.contains("needs it: A=old=1 \n") && olds(&kept).is_empty());
+        let kept = with_rotation_ended(&begun, "A", true);
+        assert!(kept.contains("needs it: A=old=1 \n") && pending_old_values(&kept).is_empty());
     }
 }

@@ -32,20 +32,20 @@ fn create_in(place: &Fixture) -> Result<usize, Failure> {
         workspace,
         compiled,
         Scope::Deployed,
-        MissingPolicy::Named,
+        MissingPolicy::Report,
         EditPolicy::Refused,
     )
     .map(|stored_secrets| stored_secrets.created.len())
 }
 
 fn guard(place: &Fixture, servers: &Servers, unreachable: Unreachable) -> Result<(), Failure> {
-    let ask = |line: &str| servers.ask(line);
-    ensure_never_deployed(&place.workspace, &place.compiled, unreachable, &ask)
+    let run_query = |line: &str| servers.query(line);
+    ensure_never_deployed(&place.workspace, &place.compiled, unreachable, &run_query)
 }
 
 fn fetch(place: &Fixture, servers: &Servers, unreachable: Unreachable) -> Result<(), Failure> {
-    let ask = |line: &str| servers.ask(line);
-    fetch::fetch(&place.workspace, &place.compiled, unreachable, &ask)
+    let run_query = |line: &str| servers.query(line);
+    fetch::fetch(&place.workspace, &place.compiled, unreachable, &run_query)
 }
 
 fn value(place: &Fixture, path: &str) -> String {
@@ -70,7 +70,7 @@ fn assert_same(first: &Fixture, second: &Fixture) {
         MissingSecrets::default()
     );
     ensure_deployed(workspace, compiled).unwrap();
-    reconcile(workspace, compiled, Scope::Deployed, MissingPolicy::Named).unwrap();
+    reconcile(workspace, compiled, Scope::Deployed, MissingPolicy::Report).unwrap();
     second.sh("hosts", &diff);
 }
 
@@ -100,7 +100,7 @@ fn only_hosts_whose_keys_ssh_knows_are_asked() {
     servers.sh("mkdir node-1 node-2; touch node-2/down");
     guard(&place, &servers, Unreachable::Refused).unwrap();
     assert_eq!(servers.sh("cat contacted"), "");
-    let no_ssh = |line: &str| servers.ask(&format!("PATH=/nowhere; {line}"));
+    let no_ssh = |line: &str| servers.query(&format!("PATH=/nowhere; {line}"));
     let refused = Unreachable::Refused;
     ensure_never_deployed(&place.workspace, &place.compiled, refused, &no_ssh).unwrap();
 
@@ -155,7 +155,7 @@ fn up_neither_hides_a_running_cluster_nor_loses_its_own_values() {
             &second.workspace,
             &second.compiled,
             Scope::Local,
-            MissingPolicy::Named,
+            MissingPolicy::Report,
         )
         .unwrap()
     };
@@ -231,7 +231,10 @@ fn looking_at_the_end_of_certificates_writes_nothing() {
     create_in(&place).unwrap();
     place.sh(CURRENT, "rm */examined.txt");
     let plan = &place.compiled.plans[Hosts.name()];
-    assert_eq!(tls::ending(&place.workspace, &Hosts, plan), Ok(None));
+    assert_eq!(
+        tls::expiry_warnings(&place.workspace, &Hosts, plan),
+        Ok(None)
+    );
     assert_eq!(place.sh(CURRENT, "find . -name examined.txt"), "");
 }
 
@@ -258,13 +261,13 @@ fn a_restore_needs_the_keys_of_the_application_and_no_password() {
             &place.workspace,
             compiled,
             Scope::Deployed,
-            MissingPolicy::Named,
+            MissingPolicy::Report,
             edited,
         )
     };
     let by_hand = "BACKUPS_PASS=ThePassphraseOfTheLostSite123456\n";
     file::write_private(&store, by_hand).unwrap();
-    for edited in [EditPolicy::Refused, EditPolicy::Held] {
+    for edited in [EditPolicy::Refused, EditPolicy::Pinned] {
         refuses(create(edited).map(drop), "COOKIES=…, DATA_KEY=…");
         assert_eq!(place.read(".env"), by_hand);
     }
@@ -273,5 +276,5 @@ fn a_restore_needs_the_keys_of_the_application_and_no_password() {
 
     // A running cluster may get another key.
     file::write_private(&store, &place.read(".env").replace("DATA_KEY=", "#")).unwrap();
-    assert_eq!(create(EditPolicy::Held).unwrap().created, ["DATA_KEY"]);
+    assert_eq!(create(EditPolicy::Pinned).unwrap().created, ["DATA_KEY"]);
 }

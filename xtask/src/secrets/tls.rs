@@ -21,17 +21,17 @@ use lurus_spec::plan::{Content, Plan, Platform as _, Tls};
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::{TARGETS, Target};
 
-use self::ca::{CERTIFICATE, CertificateAuthority};
+use self::ca::{CERTIFICATE_FILE, CertificateAuthority};
 use super::certificate::now;
-use super::provided::{FOLDER, make_private, write_readable};
+use super::provided::{FOLDER, create_private_dir, write_readable};
 use super::scope::Scope;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
 use crate::system::stray_files::is_stray;
 use crate::system::terminal::{WARNING, eprint};
 
-pub(super) use self::ca::NOTE;
-pub(super) use self::fetched::Fetched;
+pub(super) use self::ca::INSPECTION_CACHE_FILE;
+pub(super) use self::fetched::FetchedTls;
 pub(crate) use self::rotation::CanaryBackup;
 pub(super) use self::shared::SharedFiles;
 pub(crate) use self::store::Store;
@@ -46,10 +46,10 @@ pub(crate) fn provide_for(
     for store in stores(workspace, compiled).filter(|store| is_wanted(store.target)) {
         if !store.holders.is_empty() {
             written.extend(store.provide(now())?);
-            if let Some(why) = store.laxity(now())? {
+            if let Some(why) = store.strictness_warning(now())? {
                 eprint(&format!("{WARNING}warning:{WARNING:#} {why}\n"));
             }
-            if let Some((why, what)) = store.ending(now())? {
+            if let Some((why, what)) = store.expiry_warning(now())? {
                 let advice = store.advice(what);
                 eprint(&format!("{WARNING}warning:{WARNING:#} {why}: {advice}\n"));
             }
@@ -63,7 +63,7 @@ pub(crate) fn provide_for(
 
 /// Updates the copies on all targets except `local`, and creates nothing.
 pub(super) fn distribute(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
-    deployed(workspace, compiled).try_for_each(|store| store.distribute(now()))?;
+    deployed_stores(workspace, compiled).try_for_each(|store| store.distribute(now()))?;
     prune(workspace, compiled)
 }
 
@@ -72,7 +72,7 @@ pub(super) fn to_generate(
     workspace: &Workspace,
     compiled: &Compiled,
 ) -> Result<Vec<String>, Failure> {
-    let all = deployed(workspace, compiled).map(|store| store.to_generate(now()));
+    let all = deployed_stores(workspace, compiled).map(|store| store.to_generate(now()));
     Ok(all.collect::<Result<Vec<_>, _>>()?.concat())
 }
 
@@ -81,7 +81,9 @@ pub(super) fn sealed_files<'a>(
     workspace: &'a Workspace,
     compiled: &'a Compiled,
 ) -> Vec<SharedFiles<'a>> {
-    deployed(workspace, compiled).map(SharedFiles::of).collect()
+    deployed_stores(workspace, compiled)
+        .map(SharedFiles::of)
+        .collect()
 }
 
 /// Whether other clones need the file with this path below `tls.d`.
@@ -90,10 +92,13 @@ pub(super) fn is_shared(path: &[&str]) -> bool {
         return false;
     };
     let is_needed = match inside {
-        [CERTIFICATE | rotation::ROTATION]
-        | [store::CURRENT | store::NEXT, CERTIFICATE | ca::KEY] => true,
+        [CERTIFICATE_FILE | rotation::ROTATION_FILE]
+        | [
+            store::CURRENT_DIR | store::NEXT_DIR,
+            CERTIFICATE_FILE | ca::KEY_FILE,
+        ] => true,
         [
-            store::CURRENT | store::NEXT,
+            store::CURRENT_DIR | store::NEXT_DIR,
             member,
             Content::CHAIN | Content::KEY,
         ] => member.parse::<Name>().is_ok(),
@@ -103,7 +108,7 @@ pub(super) fn is_shared(path: &[&str]) -> bool {
 }
 
 /// The stores that have members, except that of `local`.
-fn deployed<'a>(
+fn deployed_stores<'a>(
     workspace: &'a Workspace,
     compiled: &'a Compiled,
 ) -> impl Iterator<Item = Store<'a>> {
@@ -115,7 +120,7 @@ fn deployed<'a>(
 /// to be replaced still read them.
 fn prune(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
     let mut wanted = BTreeSet::new();
-    for store in deployed(workspace, compiled) {
+    for store in deployed_stores(workspace, compiled) {
         wanted.extend(store.holders.iter().map(|holder| store.copy_of(holder)));
     }
     let hosts = workspace.generated.join(compiled.name.as_str());
@@ -136,7 +141,8 @@ pub(super) fn has_ca(cluster: &Utf8Path) -> io::Result<bool> {
     let store = cluster.join(FOLDER).join(Tls::FOLDER).join(Hosts.name());
     let has = |name| entries(&store.join(name)).map(|all| !all.is_empty());
     // At the end of a rotation, `current` is moved away before `next` takes its place.
-    Ok(has(store::CURRENT)? || (has(store::NEXT)? && store.join(rotation::ROTATION).exists()))
+    Ok(has(store::CURRENT_DIR)?
+        || (has(store::NEXT_DIR)? && store.join(rotation::ROTATION_FILE).exists()))
 }
 
 /// The stores of all targets of a cluster.
@@ -148,7 +154,7 @@ fn stores<'a>(workspace: &'a Workspace, compiled: &'a Compiled) -> impl Iterator
 }
 
 /// What is being replaced on some target, with the command that goes on with it.
-pub(super) fn unfinished(
+pub(super) fn unfinished_rotations(
     workspace: &Workspace,
     compiled: &Compiled,
     scope: Scope,
@@ -159,22 +165,22 @@ pub(super) fn unfinished(
     {
         if let Some((phase, _)) = store.progress()? {
             let what = format!("TLS on {}", store.target);
-            all.insert(what, store.rotate(phase.replaces()));
+            all.insert(what, store.rotate_command(phase.replaces()));
         }
     }
     Ok(all)
 }
 
 /// What is weak on a target, or expires within the month, and the command that replaces it.
-pub(crate) fn ending(
+pub(crate) fn expiry_warnings(
     workspace: &Workspace,
     target: &dyn Target,
     plan: &Plan,
 ) -> Result<Option<(String, String)>, Failure> {
     let store = Store::of(workspace, target, plan);
     Ok(store
-        .ending(now())?
-        .map(|(why, what)| (why, store.rotate(what))))
+        .expiry_warning(now())?
+        .map(|(why, what)| (why, store.rotate_command(what))))
 }
 
 /// Issues new certificates for the members on hosts if theirs end within the month, or says who can.
@@ -190,22 +196,22 @@ pub(crate) fn renew_if_due(
 }
 
 /// Fills an empty folder with files as a member has them, of an authority that is only for this.
-pub(crate) fn make(folder: &Utf8Path) -> Result<(), Failure> {
+pub(crate) fn create_member_files(folder: &Utf8Path) -> Result<(), Failure> {
     let (own, now) = (folder.with_extension("authority"), now());
-    let ca = CertificateAuthority::make(&own, "test", now)?;
+    let ca = CertificateAuthority::create(&own, "test", now)?;
     let names = BTreeSet::from(["example.com".to_owned()]);
     ca.issue("test", &names, now)?;
     for file in [Content::CHAIN, Content::KEY] {
         write_readable(&folder.join(file), &fs::read(own.join("test").join(file))?)?;
     }
-    write_readable(&folder.join(CERTIFICATE), ca.roots.as_bytes()).map(drop)
+    write_readable(&folder.join(CERTIFICATE_FILE), ca.roots.as_bytes()).map(drop)
 }
 
 /// Gives a folder these files and no others; returns whether anything changed. The folder stays, because a container has it mounted.
-fn fill(copy: &Utf8Path, files: &[(&str, String)], prunes: bool) -> Result<bool, Failure> {
-    let mut around = copy.ancestors();
-    let private = around.find(|folder| folder.file_name() == Some(FOLDER));
-    make_private(private.expect("copies are among provided files"), copy)?;
+fn sync_folder(copy: &Utf8Path, files: &[(&str, String)], prunes: bool) -> Result<bool, Failure> {
+    let mut ancestors = copy.ancestors();
+    let private = ancestors.find(|folder| folder.file_name() == Some(FOLDER));
+    create_private_dir(private.expect("copies are among provided files"), copy)?;
     let mut changed = false;
     for (name, text) in files {
         changed |= write_readable(&copy.join(name), text.as_bytes())?;

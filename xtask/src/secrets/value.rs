@@ -8,13 +8,13 @@ use lurus_spec::plan::Secret;
 use lurus_spec::report::nearest;
 
 use super::copies;
-use super::key_format::has_form;
+use super::key_format::matches_format;
 use super::store::StoreEntries;
 use crate::system::outcome::Failure;
 use crate::system::terminal::{WARNING, eprint};
 
 /// The minimum length of a value: 16 random characters of 62 are 95 bits.
-const SHORTEST: usize = 16;
+const MIN_LENGTH: usize = 16;
 
 /// The variable of a secret that is named by it, or by its own name.
 pub(super) fn variable(
@@ -26,8 +26,8 @@ pub(super) fn variable(
     if variables.contains(&wanted) {
         return Ok(wanted);
     }
-    let near = nearest(&wanted, variables.iter().map(String::as_str));
-    let hint = near.map_or_default(|near| format!("; did you mean `{near}`?"));
+    let similar = nearest(&wanted, variables.iter().map(String::as_str));
+    let hint = similar.map_or_default(|similar| format!("; did you mean `{similar}`?"));
     Err(Failure::Usage(format!(
         "{cluster} has no secret `{name}`{hint}"
     )))
@@ -52,7 +52,7 @@ pub(super) fn validate(
                 });
             }
             if let Some(form) = secret.form {
-                return (!has_form(value, form)).then(|| {
+                return (!matches_format(value, form)).then(|| {
                     format!("line {line}: the value of {name} is not {form}; if the application has used it, keep it and describe the key as `Key::any()`; otherwise delete the line to generate one")
                 });
             }
@@ -64,8 +64,8 @@ pub(super) fn validate(
             let fits = |byte: u8| copies::is_safe_byte(byte) || more.as_bytes().contains(&byte);
             let why = if !value.bytes().all(fits) {
                 format!("has a character other than A-Z a-z 0-9 . _ ~ -{shown} (quotes and spaces count)")
-            } else if value.len() < SHORTEST {
-                format!("has fewer than {SHORTEST} characters")
+            } else if value.len() < MIN_LENGTH {
+                format!("has fewer than {MIN_LENGTH} characters")
             } else {
                 return None;
             };
@@ -86,7 +86,7 @@ pub(super) fn warn_of_syntax(
         if secrets
             .get(name)
             .is_none_or(|secret| secret.given.is_none())
-            || value.starts_with(super::multiline::MARK)
+            || value.starts_with(super::multiline::MULTILINE_PREFIX)
         {
             continue;
         }
@@ -121,14 +121,14 @@ pub(super) fn warn_of_syntax(
 mod tests {
     use lurus_spec::model::KeyFormat;
 
-    use super::super::key_format::{GENERATED_LENGTH, random};
+    use super::super::key_format::{GENERATED_LENGTH, random_value};
     use super::super::store::parse;
     use super::super::store::tests::secret;
     use super::*;
 
     #[test]
     fn values_are_random_and_harmless() {
-        let values: BTreeSet<String> = (0..100).map(|_| random(None).unwrap()).collect();
+        let values: BTreeSet<String> = (0..100).map(|_| random_value(None).unwrap()).collect();
         assert_eq!(values.len(), 100);
         for value in &values {
             assert_eq!(value.len(), GENERATED_LENGTH);
@@ -172,8 +172,8 @@ mod tests {
             let found = parse(&format!("KEY={value}")).0;
             validate(&found, &secrets, &BTreeSet::new())
         };
-        assert!(problems(random(key.form).unwrap()).is_empty());
-        let other = problems(random(None).unwrap());
+        assert!(problems(random_value(key.form).unwrap()).is_empty());
+        let other = problems(random_value(None).unwrap());
         assert!(other[0].contains("is not 32 hex digits"), "{other:?}");
     }
 

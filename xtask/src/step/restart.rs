@@ -4,7 +4,7 @@ use lurus_spec::plan::{Kind, Member, Workload};
 
 /// Why a member restarts. The backend chooses its commands by it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reason {
+pub(crate) enum RestartReason {
     /// Its description has changed, or it does not exist yet.
     Changed,
     /// A rollout recreates it although its container is as described.
@@ -21,9 +21,9 @@ pub(crate) enum Reason {
     ExpiredCertificates,
 }
 
-impl Reason {
+impl RestartReason {
     /// The end of a title.
-    pub(super) fn suffix(self) -> &'static str {
+    pub(super) fn title_suffix(self) -> &'static str {
         match self {
             Self::Changed | Self::Forced | Self::Requested => "",
             Self::Replacement => ", replacing members that are no longer described",
@@ -38,7 +38,7 @@ impl Reason {
 pub(crate) struct Restart<'p> {
     pub(crate) workload: &'p Workload,
     pub(crate) member: &'p Member,
-    pub(crate) reason: Reason,
+    pub(crate) reason: RestartReason,
     /// Whether clients or peers rely on it now.
     pub(crate) is_running: bool,
 }
@@ -54,13 +54,13 @@ impl<'p> Restart<'p> {
 
     /// Whether it runs, and can be reached.
     pub(crate) fn is_serving(&self) -> bool {
-        self.is_running && self.reason != Reason::ExpiredCertificates
+        self.is_running && self.reason != RestartReason::ExpiredCertificates
     }
 
     /// Whether a running instance of an application gets a new version.
     pub(crate) fn is_release(&self) -> bool {
         let is_instance =
             self.workload.connections.is_some() && self.workload.kind == Kind::Service;
-        is_instance && self.is_running && self.reason == Reason::Changed
+        is_instance && self.is_running && self.reason == RestartReason::Changed
     }
 }

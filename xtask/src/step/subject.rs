@@ -8,7 +8,7 @@ use lurus_spec::plan::{Member, Workload};
 #[derive(Clone, Debug)]
 pub(crate) struct Effect {
     pub(crate) group: String,
-    pub(crate) to: Instance,
+    pub(crate) instance: Instance,
     pub(crate) kind: EffectKind,
 }
 
@@ -83,7 +83,7 @@ impl Subject {
     pub(crate) fn effects(&self, all: impl IntoIterator<Item = EffectKind>) -> Vec<Effect> {
         let effects = all.into_iter().map(|kind| Effect {
             group: self.group.clone(),
-            to: self.instance.clone(),
+            instance: self.instance.clone(),
             kind,
         });
         effects.collect()
@@ -98,14 +98,14 @@ impl fmt::Display for Subject {
 
 /// A member whose container is replaced or removed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Outgoing {
+pub(crate) struct OutgoingMember {
     pub(crate) member: Subject,
     pub(crate) is_running: bool,
     /// Whether it first hands over, if it is the primary by then.
     pub(crate) switches_over: bool,
 }
 
-impl Outgoing {
+impl OutgoingMember {
     /// These effects, after its switchover.
     pub(super) fn effects(&self, all: impl IntoIterator<Item = EffectKind>) -> Vec<Effect> {
         let switchover = self.switches_over.then_some(EffectKind::SwitchOver);
@@ -113,7 +113,7 @@ impl Outgoing {
     }
 }
 
-impl fmt::Display for Outgoing {
+impl fmt::Display for OutgoingMember {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.member.fmt(f)
     }
@@ -129,6 +129,6 @@ pub(super) fn sorted_names(members: impl IntoIterator<Item: ToString>) -> String
     ))
 }
 
-pub(super) fn hosts(members: &[Outgoing]) -> String {
+pub(super) fn hosts(members: &[OutgoingMember]) -> String {
     sorted_names(members.iter().map(|one| &one.member.instance.host))
 }

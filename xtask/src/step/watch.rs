@@ -16,14 +16,14 @@ pub(crate) fn leader_check(
 
 /// Lines that succeed for the members of a component that others follow.
 #[derive(Clone, Debug)]
-pub(crate) struct Watch {
+pub(crate) struct LeaderWatch {
     pub(crate) component: String,
     pub(crate) lines: Vec<String>,
     /// Whether the stage replaces such a member.
     pub(crate) is_leader: bool,
 }
 
-impl Watch {
+impl LeaderWatch {
     /// `None` if no member leads this component.
     pub(crate) fn of(
         target: &dyn Target,

@@ -5,7 +5,7 @@ use std::process::Command;
 use rustix::process::{Pid, test_kill_process};
 
 /// Shell words for the account.
-pub(crate) const ACCOUNT: &str = "$(id -un) on $(uname -n)";
+pub(crate) const SHELL_ACCOUNT: &str = "$(id -un) on $(uname -n)";
 
 /// What a line prints in a shell of this machine; `None` if it fails. macOS has neither /proc nor /etc/hostname.
 fn shell_output(line: &str) -> Option<String> {
@@ -14,7 +14,7 @@ fn shell_output(line: &str) -> Option<String> {
     output.status.success().then_some(printed)
 }
 
-pub(crate) fn expanded(words: &str) -> String {
+pub(crate) fn shell_expand(words: &str) -> String {
     let text = shell_output(&format!(r#"printf %s "{words}""#));
     text.as_deref()
         .unwrap_or("unknown")
@@ -26,5 +26,6 @@ pub(crate) fn is_abandoned(lock: &str) -> bool {
     let (who, process) = lock.split_once(" (process ").unwrap_or((lock, ""));
     let process = process.split(')').next().unwrap_or_default();
     let has_ended = |id| Pid::from_raw(id).is_some_and(|id| test_kill_process(id).is_err());
-    who == expanded(ACCOUNT) && process.parse().is_ok_and(|id: i32| id > 0 && has_ended(id))
+    who == shell_expand(SHELL_ACCOUNT)
+        && process.parse().is_ok_and(|id: i32| id > 0 && has_ended(id))
 }

@@ -10,15 +10,15 @@ use crate::system::terminal::{WARNING, eprint};
 
 /// The maximum number of entries in the table. The file exists if the engine runs on this machine, and not on another one or
 /// in a virtual machine.
-const LIMIT: &str = "/proc/sys/net/ipv4/neigh/default/gc_thresh3";
+const LIMIT_FILE: &str = "/proc/sys/net/ipv4/neigh/default/gc_thresh3";
 
 /// The average number of entries for each container: the recommended layout, with 116 services, had up to 1,440 entries in a
 /// complete end-to-end run.
-const KNOWN: usize = 13;
+const ENTRIES_PER_CONTAINER: usize = 13;
 
 /// Prints a warning before a cluster starts if the table is too small for its containers.
 pub(crate) fn warn(containers: usize) {
-    let limit = fs::read_to_string(LIMIT).ok();
+    let limit = fs::read_to_string(LIMIT_FILE).ok();
     let limit = limit.and_then(|text| text.trim().parse().ok());
     if let Some(warning) = limit.and_then(|limit| size_warning(containers, limit)) {
         eprint(&format!("{WARNING}warning:{WARNING:#} {warning}\n"));
@@ -27,7 +27,7 @@ pub(crate) fn warn(containers: usize) {
 
 /// The warning for a table with this limit; `None` if the table is large enough.
 fn size_warning(containers: usize, limit: usize) -> Option<String> {
-    let wanted = containers.saturating_mul(KNOWN);
+    let wanted = containers.saturating_mul(ENTRIES_PER_CONTAINER);
     (wanted > limit).then(|| {
         // The kernel starts to remove entries at half of the limit, so the entries that are needed must stay below that.
         let enough = wanted.saturating_mul(2).next_power_of_two();

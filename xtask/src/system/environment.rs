@@ -8,7 +8,7 @@ use std::process::Command;
 pub(crate) const PRELUDE: &str = include_str!("environment.sh");
 
 /// These override the name, the secrets or the services of a Compose project.
-const COMPOSE: [&str; 8] = [
+const COMPOSE_VARIABLES: [&str; 8] = [
     "COMPOSE_COMPATIBILITY",
     "COMPOSE_DISABLE_ENV_FILE",
     "COMPOSE_ENV_FILES",
@@ -20,12 +20,15 @@ const COMPOSE: [&str; 8] = [
 ];
 
 pub(crate) fn docker() -> Command {
-    without("docker", &COMPOSE)
+    command_without_env("docker", &COMPOSE_VARIABLES)
 }
 
 /// Bash, which is the `sh` of macOS, inherits options such as `errexit` and `noclobber`.
 pub(crate) fn sh() -> Command {
-    without("sh", &[&COMPOSE[..], &["BASHOPTS", "SHELLOPTS"]].concat())
+    command_without_env(
+        "sh",
+        &[&COMPOSE_VARIABLES[..], &["BASHOPTS", "SHELLOPTS"]].concat(),
+    )
 }
 
 /// Without the machine's configuration file, which can change defaults or name a missing module.
@@ -39,7 +42,8 @@ pub(crate) fn openssl() -> Command {
 
 /// In English, because its errors are parsed.
 pub(crate) fn git() -> Command {
-    let mut command = without("git", &["GIT_LITERAL_PATHSPECS", "GIT_NOGLOB_PATHSPECS"]);
+    let mut command =
+        command_without_env("git", &["GIT_LITERAL_PATHSPECS", "GIT_NOGLOB_PATHSPECS"]);
     // Hooks get `GIT_DIR` alone, with which git takes any working directory for the root of the repository.
     if std::env::var_os("GIT_WORK_TREE").is_none() {
         command.env_remove("GIT_DIR");
@@ -48,7 +52,7 @@ pub(crate) fn git() -> Command {
     command
 }
 
-fn without(program: &str, variables: &[&str]) -> Command {
+fn command_without_env(program: &str, variables: &[&str]) -> Command {
     let mut command = Command::new(program);
     for name in variables {
         command.env_remove(name);

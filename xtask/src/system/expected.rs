@@ -5,7 +5,7 @@
 
 use lurus_spec::plan::Plan;
 use lurus_spec::plan::expected::{expected_patterns, interchangeable_names};
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 /// Compares outputs for one cluster.
 #[derive(Clone, Debug, Default)]
@@ -31,16 +31,22 @@ impl ExpectedOutput {
     }
 
     /// A line that repeats a command until it prints what is expected, and fails after so many seconds.
-    pub fn line(&self, seconds: &str, typed: &str, expect: &str) -> String {
-        self.awaits(&format!("this output: {expect}"), seconds, typed, expect)
+    pub fn poll_command(&self, seconds: &str, typed: &str, expect: &str) -> String {
+        self.poll_with_description(&format!("this output: {expect}"), seconds, typed, expect)
     }
 
     /// The same, and what the line waits for in an operator's words.
-    pub(crate) fn awaits(&self, what: &str, seconds: &str, typed: &str, expect: &str) -> String {
+    pub(crate) fn poll_with_description(
+        &self,
+        what: &str,
+        seconds: &str,
+        typed: &str,
+        expect: &str,
+    ) -> String {
         let patterns = expected_patterns(expect, &self.names);
         let args = ["awaits", what, seconds, typed].into_iter();
         let args = args.chain(patterns.iter().map(String::as_str));
-        quoted(&args.collect::<Vec<_>>())
+        shell_line(&args.collect::<Vec<_>>())
     }
 }
 
@@ -56,11 +62,11 @@ mod tests {
         let expected = ExpectedOutput {
             names: names.into(),
         };
-        let typed = quoted(&["printf", "%s\\n", printed]);
+        let typed = shell_line(&["printf", "%s\\n", printed]);
         let script = format!(
             "{}{}",
             ExpectedOutput::FUNCTIONS,
-            expected.line("0", &typed, expect)
+            expected.poll_command("0", &typed, expect)
         );
         let output = Command::new("sh").args(["-c", &script]).output().unwrap();
         output.status.success()

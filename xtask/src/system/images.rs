@@ -12,7 +12,8 @@ use crate::system::stray_files::is_stray;
 use crate::system::terminal::eprint;
 
 /// The environment of a build. With an attestation, each build of the same content would get a new image ID.
-pub(crate) const REPRODUCIBLE: [(&str, &str); 1] = [("BUILDX_NO_DEFAULT_ATTESTATIONS", "1")];
+pub(crate) const REPRODUCIBLE_BUILD_ENV: [(&str, &str); 1] =
+    [("BUILDX_NO_DEFAULT_ATTESTATIONS", "1")];
 
 /// Whether the image that `docker ps` shows has lost its name to another one. Compose 5.4 and later keep such a container if both have
 /// the same content, so its recreation has to be forced.
@@ -49,7 +50,7 @@ pub(crate) fn build(recipes: &BTreeMap<&str, &str>, platform: Option<&str>) -> R
     let mut command = Command::new("docker");
     command.args(["compose", "--project-name", "lurus-images"]);
     command.args(["--file", file.as_str(), "build", "--quiet"]);
-    command.envs(REPRODUCIBLE);
+    command.envs(REPRODUCIBLE_BUILD_ENV);
     command.envs(platform.map(|platform| ("DOCKER_DEFAULT_PLATFORM", platform)));
     match command.stdin(Stdio::null()).status()?.success() {
         true => Ok(()),
@@ -82,7 +83,7 @@ impl SavedImages {
     pub(crate) fn of(files: impl IntoIterator<Item = Utf8PathBuf>) -> Self {
         let mut saved = Self::default();
         for file in files.into_iter().filter(|file| !is_stray(file)) {
-            if let Some((image, id, architecture)) = file.file_name().and_then(named) {
+            if let Some((image, id, architecture)) = file.file_name().and_then(parse_file_name) {
                 saved.0.entry(image).or_default().push(SavedImage {
                     id: id.to_owned(),
                     architecture: architecture.map(str::to_owned),
@@ -106,7 +107,7 @@ impl SavedImages {
 }
 
 /// The beginning of an identifier that people compare.
-pub(crate) fn short(id: &str) -> &str {
+pub(crate) fn short_id(id: &str) -> &str {
     let id = id.trim_start_matches("sha256:");
     id.get(..12).unwrap_or(id)
 }
@@ -118,7 +119,7 @@ pub(crate) fn file_name(image: &str, id: &str, architecture: &str) -> String {
 }
 
 /// The image, the identifier and the architecture in the name of a file.
-fn named(file: &str) -> Option<(String, &str, Option<&str>)> {
+fn parse_file_name(file: &str) -> Option<(String, &str, Option<&str>)> {
     let (image, rest) = file.strip_suffix(".tar")?.rsplit_once('@')?;
     let mut parts = rest.split('.');
     let image = image.replace('+', "/").replace('=', ":");
@@ -132,12 +133,12 @@ mod tests {
     #[test]
     fn a_file_says_which_image_it_has() {
         let image = "registry:5000/a/b-c:1.2_3";
-        let id = short("sha256:0123456789abcdef");
+        let id = short_id("sha256:0123456789abcdef");
         let file = file_name(image, id, "amd64");
         assert_eq!(file, "registry=5000+a+b-c=1.2_3@0123456789ab.amd64.tar");
         let back = (image.to_owned(), "0123456789ab", Some("amd64"));
-        assert_eq!(named(&file), Some(back));
-        assert_eq!(named("part"), None);
+        assert_eq!(parse_file_name(&file), Some(back));
+        assert_eq!(parse_file_name("part"), None);
     }
 
     #[test]

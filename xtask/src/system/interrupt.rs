@@ -10,7 +10,7 @@ use signal_hook::flag;
 
 use crate::system::outcome::Failure;
 
-static RECEIVED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
+static SIGNAL_RECEIVED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 /// A handler cannot be removed again, so it ends the process itself while this is set.
 static IS_FATAL: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| Arc::new(true.into()));
 static IS_CLEANING_UP: AtomicBool = AtomicBool::new(false);
@@ -19,7 +19,7 @@ static HANDLERS: LazyLock<io::Result<()>> = LazyLock::new(|| {
     for signal in [SIGHUP, SIGINT, SIGTERM] {
         if !is_ignored(signal) {
             flag::register_conditional_default(signal, Arc::clone(&IS_FATAL))?;
-            flag::register(signal, Arc::clone(&RECEIVED))?;
+            flag::register(signal, Arc::clone(&SIGNAL_RECEIVED))?;
         }
     }
     Ok(())
@@ -34,13 +34,13 @@ fn is_ignored(signal: i32) -> bool {
 
 /// Whether running steps have to stop.
 pub(crate) fn is_requested() -> bool {
-    RECEIVED.load(Ordering::SeqCst) && !IS_CLEANING_UP.load(Ordering::SeqCst)
+    SIGNAL_RECEIVED.load(Ordering::SeqCst) && !IS_CLEANING_UP.load(Ordering::SeqCst)
 }
 
 /// While this exists, a signal only sets [`is_requested`].
-pub(crate) struct Deferred(());
+pub(crate) struct InterruptGuard(());
 
-impl Deferred {
+impl InterruptGuard {
     pub(crate) fn begin() -> Result<Self, Failure> {
         HANDLERS.as_ref()?;
         IS_FATAL.store(false, Ordering::SeqCst);
@@ -48,15 +48,15 @@ impl Deferred {
     }
 
     /// Does work that no signal stops, because CI runners send a second one soon after the first. Returns whether any has arrived.
-    pub(crate) fn clean_up(self, work: impl FnOnce()) -> bool {
+    pub(crate) fn run_uninterruptible(self, work: impl FnOnce()) -> bool {
         IS_CLEANING_UP.store(true, Ordering::SeqCst);
         work();
         IS_CLEANING_UP.store(false, Ordering::SeqCst);
-        RECEIVED.swap(false, Ordering::SeqCst)
+        SIGNAL_RECEIVED.swap(false, Ordering::SeqCst)
     }
 }
 
-impl Drop for Deferred {
+impl Drop for InterruptGuard {
     fn drop(&mut self) {
         IS_FATAL.store(true, Ordering::SeqCst);
     }

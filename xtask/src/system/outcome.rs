@@ -6,14 +6,14 @@ use std::error::Error;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     /// No findings: exit code 0.
-    Fine,
+    Success,
     /// There are findings, or something is stale; the command has printed it: exit code 1.
     Findings,
 }
 
 impl Verdict {
-    pub(crate) fn ok_if(is_fine: bool) -> Self {
-        if is_fine { Self::Fine } else { Self::Findings }
+    pub(crate) fn ok_if(is_ok: bool) -> Self {
+        if is_ok { Self::Success } else { Self::Findings }
     }
 }
 
@@ -30,7 +30,7 @@ pub(crate) enum Failure {
 
 impl Failure {
     /// The same failure, with what to do next.
-    pub(crate) fn then(self, next: &str) -> Self {
+    pub(crate) fn with_advice(self, next: &str) -> Self {
         match self {
             Self::Machine(why) | Self::Usage(why) => Self::Machine(format!("{why}\n{next}")),
             Self::Refused => Self::Refused,

@@ -19,12 +19,12 @@ pub(crate) fn offset(folder: &Utf8Path, plan: &Plan) -> Result<u16, Failure> {
         read => read?,
     };
     let mut all =
-        text_file::variables(&store, Dialect::Verbatim).filter_map(|(_, variable)| variable);
+        text_file::parse_variables(&store, Dialect::Verbatim).filter_map(|(_, variable)| variable);
     let text = all.find_map(|(name, value)| (name == PORT_OFFSET).then_some(value));
     let Some(text) = text.filter(|text| !text.is_empty()) else {
         return Ok(0);
     };
-    let max = u16::MAX - published(plan).pop_last().unwrap_or(0);
+    let max = u16::MAX - published_ports(plan).pop_last().unwrap_or(0);
     // A shell would read `010` as octal.
     let is_valid = |offset: &u16| *offset <= max && offset.to_string() == text;
     text.parse().ok().filter(is_valid).ok_or_else(|| {
@@ -40,14 +40,14 @@ pub(crate) fn offset(folder: &Utf8Path, plan: &Plan) -> Result<u16, Failure> {
 /// The lines of `.env` that tell Compose where to publish each port.
 pub(crate) fn variables(folder: &Utf8Path, plan: &Plan) -> Result<String, Failure> {
     let offset = offset(folder, plan)?;
-    let moved = published(plan).into_iter().filter(|_| offset > 0);
+    let moved = published_ports(plan).into_iter().filter(|_| offset > 0);
     Ok(moved
         .map(|port| format!("{PORT_PREFIX}{port}={}\n", port + offset))
         .collect())
 }
 
 /// A line that says that some text has the ports without the offset; empty without one.
-pub(crate) fn note(offset: u16, text: &str) -> String {
+pub(crate) fn offset_note(offset: u16, text: &str) -> String {
     match offset {
         0 => String::new(),
         _ => format!("note: on this machine, add {offset} to each port of 127.0.0.1 in {text}\n"),
@@ -55,7 +55,7 @@ pub(crate) fn note(offset: u16, text: &str) -> String {
 }
 
 /// A Compose file as it reads without an offset.
-pub(crate) fn unmoved(file: &str) -> String {
+pub(crate) fn without_offset(file: &str) -> String {
     let start = format!("${{{PORT_PREFIX}");
     let mut parts = file.split(&start);
     let mut out = parts.next().unwrap_or_default().to_owned();
@@ -67,8 +67,8 @@ pub(crate) fn unmoved(file: &str) -> String {
     out
 }
 
-fn published(plan: &Plan) -> BTreeSet<u16> {
-    Local::published(plan)
+fn published_ports(plan: &Plan) -> BTreeSet<u16> {
+    Local::published_ports(plan)
         .values()
         .map(|port| port.get())
         .collect()

@@ -11,36 +11,36 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use lurus_spec::file_tree::digest;
 use lurus_spec::plan::Plan;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 use lurus_spec::targets::k3s::K3s;
 
 pub(crate) use self::command::Root;
-pub(crate) use self::query::{ask, query_with_code};
+pub(crate) use self::query::{query_with_code, run_query};
 use crate::migrations::SHARED_KUBECONFIG;
 use crate::system::threads;
 
 /// The maximum number of lines that run at the same time: each has a process here, and may have a connection.
-const AT_ONCE: usize = 32;
+const MAX_PARALLEL: usize = 32;
 
 /// The same behind a jump host, whose sshd drops logins beyond ten at a time.
 const MAX_VIA_JUMP_HOST: usize = 8;
 
 /// Whether hosts are reached through a jump host.
-static IS_RELAYED: AtomicBool = AtomicBool::new(false);
+static USES_JUMP_HOST: AtomicBool = AtomicBool::new(false);
 
 /// Asks ssh whether it reaches these hosts through another one, and then opens fewer connections at a time.
-pub(crate) fn mind_jump_hosts(hosts: &[&str]) {
+pub(crate) fn detect_jump_hosts(hosts: &[&str]) {
     if hosts.len() <= MAX_VIA_JUMP_HOST {
         return;
     }
-    let relayed = each(hosts, |host| {
+    let relayed = parallel_map(hosts, |host| {
         let settings = Command::new("ssh").args(["-G", host]).output();
-        settings.is_ok_and(|settings| is_relayed(&String::from_utf8_lossy(&settings.stdout)))
+        settings.is_ok_and(|settings| uses_jump_host(&String::from_utf8_lossy(&settings.stdout)))
     });
-    IS_RELAYED.store(relayed.contains(&true), Ordering::Relaxed);
+    USES_JUMP_HOST.store(relayed.contains(&true), Ordering::Relaxed);
 }
 
-fn is_relayed(settings: &str) -> bool {
+fn uses_jump_host(settings: &str) -> bool {
     let mut lines = settings.lines();
     lines.any(|line| line.starts_with("proxyjump ") || line.starts_with("proxycommand "))
 }
@@ -66,17 +66,17 @@ pub(crate) fn ssh_function_with(plan: &Plan, aliases: &[&Alias]) -> String {
     let aliases = aliases.iter().map(|Alias { name, host, options }| {
         let options = Vec::from_iter(options.iter().map(|option| format!("-o{option}")));
         let args = [name, host].into_iter().chain(&options).map(String::as_str);
-        let args = quoted(&Vec::from_iter(args));
+        let args = shell_line(&Vec::from_iter(args));
         format!("            {name}) connect_as \"${{is_shared:+$inventory_id.$word}}\" {args} \"$@\"; return ;;\n")
     });
     let aliases: String = aliases.collect();
-    let said = plan.inventory.hosts().iter().filter_map(|host| {
+    let host_options = plan.inventory.hosts().iter().filter_map(|host| {
         let options = host
             .ssh_options()
             .into_iter()
             .map(|option| format!("-o{option}"));
         let options: Vec<String> = options.collect();
-        let options = quoted(&options.iter().map(String::as_str).collect::<Vec<_>>());
+        let options = shell_line(&options.iter().map(String::as_str).collect::<Vec<_>>());
         (!options.is_empty())
             .then(|| format!("            {}) set -- {options} \"$@\" ;;\n", host.name))
     });
@@ -84,9 +84,9 @@ pub(crate) fn ssh_function_with(plan: &Plan, aliases: &[&Alias]) -> String {
         true => String::new(),
         false => prefer_kubeconfig(&format!("{}:{SHARED_KUBECONFIG}", K3s::kubeconfig(plan))),
     };
-    let said: String = said.collect();
+    let host_options: String = host_options.collect();
     // Two clusters may have different hosts of one name.
-    let inventory = &digest(said.as_bytes())[..6];
+    let inventory = &digest(host_options.as_bytes())[..6];
     let script = host_script(plan);
     let login = include_str!("remote/login.sh");
     let connect = include_str!("remote/ssh.sh");
@@ -99,7 +99,7 @@ pub(crate) fn ssh_function_with(plan: &Plan, aliases: &[&Alias]) -> String {
             # Compression is set for a whole connection, and -G makes none.
             -oControlPath=* | -C | -G) is_shared='' && continue ;;
             -*) continue ;;
-{aliases}{said}        esac
+{aliases}{host_options}        esac
         break
     done
     connect "${{is_shared:+$inventory_id.$word}}" "$@"
@@ -115,26 +115,29 @@ pub(crate) fn host_script(plan: &Plan) -> String {
 
 /// The shell line that puts files before the operator's own credentials. `kubectl` skips those that are missing, and the first one wins.
 pub(crate) fn prefer_kubeconfig(files: &str) -> String {
-    let files = quoted(&[files]);
+    let files = shell_line(&[files]);
     format!("export KUBECONFIG={files}:\"${{KUBECONFIG:-${{HOME:-}}/.kube/config}}\"\n")
 }
 
 /// Calls a function for each value, for many values at the same time, and returns the results in the order of the values.
-pub(crate) fn each<T: Sync, R: Send>(values: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
-    match IS_RELAYED.load(Ordering::Relaxed) {
+pub(crate) fn parallel_map<T: Sync, R: Send>(
+    values: &[T],
+    work: impl Fn(&T) -> R + Sync,
+) -> Vec<R> {
+    match USES_JUMP_HOST.load(Ordering::Relaxed) {
         true => map_limited(MAX_VIA_JUMP_HOST, values, work),
-        false => map_limited(AT_ONCE, values, work),
+        false => map_limited(MAX_PARALLEL, values, work),
     }
 }
 
 /// The same, for this many values at the same time: all of them ask one server.
 pub(crate) fn map_limited<T: Sync, R: Send>(
-    at_once: usize,
+    max_parallel: usize,
     values: &[T],
     work: impl Fn(&T) -> R + Sync,
 ) -> Vec<R> {
     let next = AtomicUsize::new(0);
-    let done = threads::each(0..values.len().min(at_once), |_| {
+    let done = threads::map_in_threads(0..values.len().min(max_parallel), |_| {
         let mut done = Vec::new();
         loop {
             let at = next.fetch_add(1, Ordering::Relaxed);
@@ -170,7 +173,7 @@ mod tests {
         let functions = ssh_function(&compiled.plans["hosts"]);
         let double = r#"command() { case $* in *'-G bastion') echo controlpath /x ;; *lurus-login*) ;; *) echo "$@" ;; esac; }"#;
         let socket = |line: &str| {
-            let output = ask(&format!("{functions}{double}; {line}")).unwrap();
+            let output = run_query(&format!("{functions}{double}; {line}")).unwrap();
             output
                 .split(' ')
                 .find_map(|word| Some(word.strip_prefix("-oControlPath=")?.to_owned()))
@@ -186,9 +189,9 @@ mod tests {
 
     #[test]
     fn many_are_asked_at_the_same_time_and_answer_in_order() {
-        let values: Vec<usize> = (0..AT_ONCE * 3).collect();
-        let together = Barrier::new(AT_ONCE);
-        let doubled = each(&values, |value| {
+        let values: Vec<usize> = (0..MAX_PARALLEL * 3).collect();
+        let together = Barrier::new(MAX_PARALLEL);
+        let doubled = parallel_map(&values, |value| {
             together.wait();
             value * 2
         });
@@ -200,8 +203,8 @@ mod tests {
 
     #[test]
     fn a_jump_host_is_known_by_the_settings_of_ssh() {
-        assert!(is_relayed("user admin\nproxyjump gate\n"));
-        assert!(!is_relayed("user admin\nproxyusefdpass no\n"));
+        assert!(uses_jump_host("user admin\nproxyjump gate\n"));
+        assert!(!uses_jump_host("user admin\nproxyusefdpass no\n"));
     }
 
     #[test]

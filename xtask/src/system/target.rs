@@ -24,7 +24,7 @@ pub(crate) enum On {
 
 impl On {
     /// What to add to the failure of a command that may have been meant for `local`.
-    pub(crate) fn other_target(self) -> &'static str {
+    pub(crate) fn other_target_hint(self) -> &'static str {
         match self {
             Self::Hosts => {
                 "\nfor the cluster that `up` has started on this machine, add `--on local`"
@@ -34,7 +34,7 @@ impl On {
     }
 
     /// The default of all commands, if the `Cargo.toml` in this folder sets one.
-    pub(crate) fn default_in(root: &Utf8Path) -> Result<Option<On>, Failure> {
+    pub(crate) fn configured_default(root: &Utf8Path) -> Result<Option<On>, Failure> {
         let path = root.join("Cargo.toml");
         if !path.exists() {
             return Ok(None);
@@ -44,7 +44,7 @@ impl On {
     }
 
     /// Makes it the default of each `--on` that has one, in a command and its subcommands.
-    pub(crate) fn make_default(self, command: Command) -> Command {
+    pub(crate) fn set_as_default(self, command: Command) -> Command {
         command
             .mut_args(|option| {
                 match option.get_long() == Some("on") && !option.get_default_values().is_empty() {
@@ -52,7 +52,7 @@ impl On {
                     false => option,
                 }
             })
-            .mut_subcommands(|subcommand| self.make_default(subcommand))
+            .mut_subcommands(|subcommand| self.set_as_default(subcommand))
     }
 
     pub(crate) fn target(self) -> &'static dyn Target {
@@ -69,12 +69,15 @@ impl On {
 
     /// Names the target on standard error before a command contacts it, so that a missing `--on` is noticed.
     pub(crate) fn announce(self, cluster: &str) {
-        let place = match self {
+        let description = match self {
             On::Local => "Docker on this machine",
             On::Hosts => "its servers, by ssh",
             On::K3s => "Kubernetes",
         };
-        eprint(&format!("target: {cluster} on {} ({place})\n", self.name()));
+        eprint(&format!(
+            "target: {cluster} on {} ({description})\n",
+            self.name()
+        ));
     }
 }
 

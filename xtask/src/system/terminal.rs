@@ -51,7 +51,7 @@ pub(crate) fn eprint(text: &str) {
 }
 
 /// Asks the operator, who has read what will happen.
-pub(crate) fn is_agreed(text: &str) -> Result<bool, Failure> {
+pub(crate) fn confirm(text: &str) -> Result<bool, Failure> {
     if !io::stdin().is_terminal() {
         return Err(Failure::Usage(
             "nobody can answer here, so nothing was changed: add `--yes`".to_owned(),
@@ -87,7 +87,7 @@ pub(crate) fn wrap(text: &str, indent: &str, width: usize) -> String {
 }
 
 /// Aligns the cells of consecutive lines, which tabs separate. Only the last cell of a line may have a style.
-pub(crate) fn columns(text: &str) -> String {
+pub(crate) fn align_columns(text: &str) -> String {
     let mut table = TabWriter::new(Vec::new()).minwidth(0).padding(2);
     table
         .write_all(text.as_bytes())
@@ -96,7 +96,7 @@ pub(crate) fn columns(text: &str) -> String {
 }
 
 /// A number with its noun: `1 file`, `2 files`.
-pub(crate) fn count(number: usize, noun: &str) -> String {
+pub(crate) fn pluralize(number: usize, noun: &str) -> String {
     let plural = if number == 1 { "" } else { "s" };
     format!("{number} {noun}{plural}")
 }
@@ -104,7 +104,7 @@ pub(crate) fn count(number: usize, noun: &str) -> String {
 /// The exit code for the result of a command. Prints the error, if there is one.
 pub(crate) fn exit_code(result: Result<Verdict, Failure>) -> ExitCode {
     let (code, text) = match result {
-        Ok(Verdict::Fine) => (0, None),
+        Ok(Verdict::Success) => (0, None),
         Ok(Verdict::Findings) | Err(Failure::Refused) => (1, None),
         Err(Failure::Machine(text)) => (1, Some(text)),
         Err(Failure::Usage(text)) => (2, Some(text)),
@@ -131,7 +131,7 @@ mod tests {
 
     #[test]
     fn numbers_agree_with_their_noun() {
-        assert_eq!(count(1, "file"), "1 file");
-        assert_eq!(count(0, "file"), "0 files");
+        assert_eq!(pluralize(1, "file"), "1 file");
+        assert_eq!(pluralize(0, "file"), "0 files");
     }
 }

@@ -4,7 +4,7 @@ use std::panic::resume_unwind;
 use std::thread;
 
 /// Calls a function for each value in a thread of its own, and returns the results in the order of the values.
-pub(crate) fn each<T: Send, R: Send>(
+pub(crate) fn map_in_threads<T: Send, R: Send>(
     values: impl IntoIterator<Item = T>,
     work: impl Fn(T) -> R + Sync,
 ) -> Vec<R> {
@@ -20,7 +20,7 @@ pub(crate) fn each<T: Send, R: Send>(
 }
 
 /// Calls two functions at the same time.
-pub(crate) fn both<A: Send, B>(
+pub(crate) fn join<A: Send, B>(
     first: impl FnOnce() -> A + Send,
     second: impl FnOnce() -> B,
 ) -> (A, B) {

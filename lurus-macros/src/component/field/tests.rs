@@ -1,7 +1,7 @@
 use quote::quote;
 use syn::{Type, parse_quote};
 
-use super::{FieldType, readable};
+use super::{FieldType, display_type};
 
 #[test]
 fn types_read_without_paths() {
@@ -13,16 +13,16 @@ fn types_read_without_paths() {
         (quote!(&'static str), "&str"),
     ] {
         let ty: Type = syn::parse2(ty).expect("a type");
-        assert_eq!(readable(&ty), text);
+        assert_eq!(display_type(&ty), text);
     }
 }
 
 #[test]
 fn the_wrapper_is_found_behind_any_path() {
-    let inner = |ty: Type| match FieldType::read(&ty) {
-        Some(FieldType::Optional(ty)) => format!("optional {}", readable(ty)),
-        Some(FieldType::Each(ty)) => format!("each {}", readable(ty)),
-        Some(FieldType::Required(ty)) => format!("required {}", readable(ty)),
+    let inner = |ty: Type| match FieldType::parse(&ty) {
+        Some(FieldType::Optional(ty)) => format!("optional {}", display_type(ty)),
+        Some(FieldType::Repeated(ty)) => format!("each {}", display_type(ty)),
+        Some(FieldType::Required(ty)) => format!("required {}", display_type(ty)),
         None => "no option".to_owned(),
     };
     assert_eq!(inner(parse_quote!(Option<Setting<Port>>)), "optional Port");

@@ -7,7 +7,7 @@ use crate::check::address_lists::unexpected_lists;
 use crate::component::{Component, Declarations, EndpointRef, Group, ProxyChoice, Site, name_of};
 use crate::literal::Name;
 use crate::localization::Words;
-use crate::product::rules::failover::pause_of;
+use crate::product::rules::failover::failover_pause;
 
 /// A client that has to notice a silent server itself, because no proxy closes its connections.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,7 +24,7 @@ pub(crate) fn client_conditions<'a>(
     declarations: &'a Declarations,
 ) -> BTreeSet<ClientCondition<'a>> {
     let components: BTreeMap<&Name, &dyn Component> = site
-        .described
+        .description
         .components
         .iter()
         .map(|component| (name_of(component.as_ref()), component.as_ref()))
@@ -32,9 +32,11 @@ pub(crate) fn client_conditions<'a>(
     let mut conditions = BTreeSet::new();
     for (client, declaration) in declarations {
         let values = components[client].values().into_iter();
-        let given: BTreeSet<&EndpointRef> = values.flat_map(|value| value.leads_to()).collect();
+        let referenced_endpoints: BTreeSet<&EndpointRef> = values
+            .flat_map(|value| value.addressed_endpoints())
+            .collect();
         let needs = declaration.needs.iter();
-        for need in needs.filter(|need| given.contains(&need.endpoint)) {
+        for need in needs.filter(|need| referenced_endpoints.contains(&need.endpoint)) {
             let group = declaration.group(&need.group);
             let Some(connection_path) = ProxyChoice::of(declarations, group, &need.endpoint) else {
                 continue;
@@ -60,7 +62,9 @@ pub(crate) fn client_conditions<'a>(
                 }
             };
             if waits {
-                let pause = components.get(server).and_then(|it| pause_of(*it, site));
+                let pause = components
+                    .get(server)
+                    .and_then(|it| failover_pause(*it, site));
                 let setting = pause.and_then(|pause| pause.client_setting);
                 let usual = || Words::new("a timeout for each request", "每个请求的超时");
                 conditions.insert(ClientCondition {
@@ -79,13 +83,13 @@ pub(crate) fn reached_by_lists<'a>(
     site: &Site<'_>,
     declarations: &'a Declarations,
 ) -> BTreeSet<&'a Name> {
-    let clients = site.described.components.iter();
+    let clients = site.description.components.iter();
     let lists = clients.flat_map(|client| unexpected_lists(declarations, client.as_ref()));
     let servers = lists.flat_map(|list| {
         let wanted = &list.need.endpoint;
         let endpoint = declarations[&wanted.component].endpoint(&wanted.endpoint);
-        let behind = endpoint.and_then(|endpoint| endpoint.behind.as_ref());
-        [wanted].into_iter().chain(behind)
+        let backend = endpoint.and_then(|endpoint| endpoint.backend.as_ref());
+        [wanted].into_iter().chain(backend)
     });
     servers.map(|endpoint| &endpoint.component).collect()
 }

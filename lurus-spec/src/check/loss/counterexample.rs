@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use super::topology::{Condition, Domain, DomainMembers, MinimumRule, Topology};
-use super::{MAX_LISTED, SURVIVES, survivors};
+use super::{MAX_LISTED, SURVIVAL_RULE, survivor_count};
 use crate::component::{
-    Declaration, Group, HttpRoute, ScaleOut, Value, View, at_each, name_of, ticked,
+    Declaration, Group, HttpRoute, ScaleOut, Value, View, backticked, label_origins, name_of,
 };
 use crate::literal::Name;
 use crate::localization::Language;
@@ -15,46 +15,49 @@ use crate::model::{FailureDomain, Host, Loss, Setting};
 use crate::report::{Diagnostic, Origin};
 
 /// The finding that a component's own conditions break within a claim.
-pub(super) fn stopped<'a>(
+pub(super) fn outage_finding<'a>(
     view: &View<'_>,
     topology: &Topology<'a>,
     claim: &Setting<Loss>,
     component: &'a Name,
 ) -> Option<Diagnostic> {
     let (kind, except) = (claim.value.domain, &claim.value.except);
-    let broken: Vec<(&Condition<'a>, Vec<DomainMembers<'a>>)> = topology
+    let violated: Vec<(&Condition<'a>, Vec<DomainMembers<'a>>)> = topology
         .conditions(component)
         .iter()
         .filter_map(|condition| {
-            let lost = match &claim.value.named {
-                Some(named) => topology.break_by(condition, kind, named)?,
-                None => topology.smallest_break(condition, kind)?,
+            let lost = match &claim.value.named_domain {
+                Some(named) => topology.single_domain_cut(condition, kind, named)?,
+                None => topology.minimal_cut_set(condition, kind)?,
             };
             (lost.len() <= claim.value.count).then_some((condition, lost))
         })
         .collect();
-    let (condition, lost) = broken.iter().min_by_key(|(_, lost)| lost.len())?;
+    let (condition, lost) = violated.iter().min_by_key(|(_, lost)| lost.len())?;
     let dependents: Vec<&Name> = topology
         .dependents(component)
         .into_iter()
         .filter(|name| !except.contains(*name))
         .collect();
-    let left_out = except.contains(component);
-    if left_out && dependents.is_empty() {
+    let is_excepted = except.contains(component);
+    if is_excepted && dependents.is_empty() {
         return None;
     }
 
-    let stops = if left_out {
-        ticked(dependents.iter())
+    let stops = if is_excepted {
+        backticked(dependents.iter())
     } else {
         format!("`{component}`")
     };
     let title = if lost.is_empty() {
         format!("{stops} is unavailable even without a failure")
     } else {
-        format!("losing {} stops {stops}", domains(kind, lost))
+        format!("losing {} stops {stops}", format_domains(kind, lost))
     };
-    let mut finding = at_each(SURVIVES.error(title), placements(condition, kind, lost));
+    let mut finding = label_origins(
+        SURVIVAL_RULE.error(title),
+        placement_labels(condition, kind, lost),
+    );
     let routes = routes_to_excepted(view, topology, &claim.value, component, &dependents);
     for (proxy, route) in &routes {
         let text = format!(
@@ -64,7 +67,7 @@ pub(super) fn stopped<'a>(
         );
         finding = finding.secondary(route.origin.clone(), text);
     }
-    if left_out {
+    if is_excepted {
         for (dependent, _) in &view.declared {
             let name = &dependent.meta().name;
             let has_route = routes.iter().any(|(proxy, _)| **proxy == name.value);
@@ -81,20 +84,20 @@ pub(super) fn stopped<'a>(
             condition.description,
             survivors_text(condition, lost)
         ));
-    for (other, lost) in &broken {
+    for (other, lost) in &violated {
         if !std::ptr::eq(*other, *condition) {
             finding = finding.note(format!(
                 "losing {} leaves it without {} as well: {}",
-                domains(kind, lost),
+                format_domains(kind, lost),
                 other.description,
                 survivors_text(other, lost)
             ));
         }
     }
-    if let Some(note) = survived(topology, component, kind, lost) {
+    if let Some(note) = survived_losses_note(topology, component, kind, lost) {
         finding = finding.note(note);
     }
-    if !left_out && !dependents.is_empty() {
+    if !is_excepted && !dependents.is_empty() {
         let verb = if dependents.len() == 1 {
             "needs"
         } else {
@@ -102,11 +105,11 @@ pub(super) fn stopped<'a>(
         };
         finding = finding.note(format!(
             "{} {verb} `{component}`",
-            ticked(dependents.iter())
+            backticked(dependents.iter())
         ));
     }
     let remedy = fix_advice(view, topology, &claim.value, component, condition);
-    if !left_out {
+    if !is_excepted {
         let accept = format!(
             "accept the downtime, with `{}` in the claim",
             except_call(component)
@@ -139,7 +142,7 @@ pub(super) fn stopped<'a>(
     Some(finding.help(format!(
         "{remedy}remove the route, and reach `{service}` with `cargo xtask tunnel {} {service}`{}",
         view.cluster.name.value,
-        optional(&topology.relies_on(service))
+        optional(&topology.transitive_needs(service))
     )))
 }
 
@@ -162,7 +165,7 @@ fn routes_to_excepted<'v>(
             let to = &route.to.component;
             if dependents.contains(&name)
                 && claim.except.contains(to)
-                && topology.relies_on(to).contains(&component)
+                && topology.transitive_needs(to).contains(&component)
             {
                 found.push((name, route));
             }
@@ -191,21 +194,24 @@ fn needs_by_value<'v>(
 }
 
 /// Labels for the members that are lost, at the places that put them there.
-fn placements<'a>(
+fn placement_labels<'a>(
     condition: &Condition<'a>,
     kind: FailureDomain,
     lost: &[DomainMembers<'a>],
 ) -> impl Iterator<Item = (&'a Origin, String)> + use<'a> {
     let mut texts: BTreeMap<&'a Origin, Vec<String>> = BTreeMap::new();
     for share in lost {
-        let mut here: BTreeMap<&Origin, Vec<String>> = BTreeMap::new();
+        let mut members_by_origin: BTreeMap<&Origin, Vec<String>> = BTreeMap::new();
         for member in &share.members {
-            here.entry(&member.origin).or_default().push(match kind {
-                FailureDomain::Host => format!("`{}`", member.name),
-                FailureDomain::Zone => format!("`{}` ({})", member.name, member.host),
-            });
+            members_by_origin
+                .entry(&member.origin)
+                .or_default()
+                .push(match kind {
+                    FailureDomain::Host => format!("`{}`", member.name),
+                    FailureDomain::Zone => format!("`{}` ({})", member.name, member.host),
+                });
         }
-        for (origin, names) in here {
+        for (origin, names) in members_by_origin {
             let are = match names.len() {
                 1 => "is",
                 2 => "are both",
@@ -218,7 +224,7 @@ fn placements<'a>(
             texts
                 .entry(origin)
                 .or_default()
-                .push(format!("{} {are} {place}", listed(&names)));
+                .push(format!("{} {are} {place}", format_list(&names)));
         }
     }
     if let (true, Some(member)) = (lost.is_empty(), condition.members.first()) {
@@ -229,7 +235,7 @@ fn placements<'a>(
 }
 
 /// A note about smaller or other losses that the component survives.
-fn survived<'a>(
+fn survived_losses_note<'a>(
     topology: &Topology<'a>,
     component: &Name,
     kind: FailureDomain,
@@ -242,9 +248,10 @@ fn survived<'a>(
                 .conditions(component)
                 .iter()
                 .flat_map(|condition| {
-                    let may_go = condition.members.len().saturating_sub(condition.minimum);
-                    let shares = topology.shares(condition, kind).into_iter();
-                    shares.filter(move |share| share.members.len() > may_go)
+                    let tolerated_losses =
+                        condition.members.len().saturating_sub(condition.minimum);
+                    let shares = topology.members_by_domain(condition, kind).into_iter();
+                    shares.filter(move |share| share.members.len() > tolerated_losses)
                 })
                 .map(|share| share.domain)
                 .collect();
@@ -294,7 +301,7 @@ fn fix_advice<'a>(
             }
         }
     }
-    if let Some(named) = &claim.named {
+    if let Some(named) = &claim.named_domain {
         let (least, members) = (condition.minimum, &condition.members);
         let groups = declared.map_or(&[][..], |(_, candidate)| candidate.groups.as_slice());
         let are_all = groups.iter().any(|group| {
@@ -312,7 +319,7 @@ fn fix_advice<'a>(
             (true, _) => format!("{least} members of `{component}`"),
             (false, _) => format!(
                 "{least} of {}",
-                ticked(members.iter().map(|member| &member.name))
+                backticked(members.iter().map(|member| &member.name))
             ),
         };
         return Ok(format!("place at least {those} outside zone `{named}`"));
@@ -329,8 +336,9 @@ fn fix_advice<'a>(
     let max = 2 * (all.len() + members) + 1;
     // The number of hosts has to be enough for the other conditions too: copies need two where masters need three.
     let mut conditions = topology.conditions(component).iter();
-    let majority = conditions.any(|condition| matches!(condition.growth, MinimumRule::Majority));
-    let needed = match condition.growth {
+    let majority =
+        conditions.any(|condition| matches!(condition.minimum_rule, MinimumRule::Majority));
+    let needed = match condition.minimum_rule {
         MinimumRule::AllBut(spare) => (1..=2 * count + 2).find(|members| spare(*members) >= count),
         MinimumRule::Fixed | MinimumRule::Majority => {
             Some(if majority { 2 * count + 1 } else { count + 1 })
@@ -342,7 +350,7 @@ fn fix_advice<'a>(
         ));
     };
     let Some(enough) = (members..=max).find(holds) else {
-        if matches!(condition.growth, MinimumRule::AllBut(_)) && needed <= all.len() {
+        if matches!(condition.minimum_rule, MinimumRule::AllBut(_)) && needed <= all.len() {
             return Ok(format!(
                 "keep {} of the {members} members, each in a {kind} of its own",
                 all.len()
@@ -368,12 +376,12 @@ fn fix_advice<'a>(
     };
     let too_few = !hosts.is_empty() && hosts.len() < wanted && wanted <= MAX_LISTED;
     if too_few && kind == FailureDomain::Host {
-        let others = able(view, condition).map(|host| host.name.as_str());
+        let others = eligible_hosts(view, condition).map(|host| host.name.as_str());
         let others: Vec<&str> = others
             .filter(|name| !hosts.contains(name))
             .take(wanted - hosts.len())
             .collect();
-        let added = listed(&others);
+        let added = format_list(&others);
         hosts.extend(others);
         if hosts.len() == wanted {
             // The constant of a host would be wrong in a function that also describes staging.
@@ -388,7 +396,7 @@ fn fix_advice<'a>(
         }
     }
     if enough == members {
-        let shares = topology.shares(condition, kind);
+        let shares = topology.members_by_domain(condition, kind);
         let carried = |domain: &Domain<'_>| {
             shares
                 .iter()
@@ -396,11 +404,11 @@ fn fix_advice<'a>(
                 .map_or(0, |share| share.members.len())
         };
         let moved = shares.first().and_then(|share| share.members.last());
-        let able = able(view, condition).map(|host| host.name.as_str());
-        let able: BTreeSet<&str> = able.collect();
+        let eligible = eligible_hosts(view, condition).map(|host| host.name.as_str());
+        let eligible: BTreeSet<&str> = eligible.collect();
         let target = all
             .iter()
-            .filter(|domain| !matches!(domain, Domain::Host(host) if !able.contains(host)))
+            .filter(|domain| !matches!(domain, Domain::Host(host) if !eligible.contains(host)))
             .min_by_key(|domain| carried(domain));
         if let (Some(member), Some(target)) = (moved, target) {
             let place = match target {
@@ -427,7 +435,10 @@ fn fix_advice<'a>(
 }
 
 /// Hosts that can carry members of a condition, because they have an address on the network where these listen.
-fn able<'v>(view: &View<'v>, condition: &Condition<'_>) -> impl Iterator<Item = &'v Host> {
+fn eligible_hosts<'v>(
+    view: &View<'v>,
+    condition: &Condition<'_>,
+) -> impl Iterator<Item = &'v Host> {
     let inventory = view.site.inventory;
     let network = condition.members.first().and_then(|member| member.network);
     let network = network.and_then(|network| inventory.network(network));
@@ -439,7 +450,7 @@ fn able<'v>(view: &View<'v>, condition: &Condition<'_>) -> impl Iterator<Item = 
 /// replace it.
 fn scale_out_advice(only: &Name, declaration: &Declaration) -> ScaleOut {
     let mut endpoints = declaration.endpoints.iter();
-    if endpoints.any(|endpoint| endpoint.holder() == Some(only)) {
+    if endpoints.any(|endpoint| endpoint.fixed_role_holder() == Some(only)) {
         return ScaleOut::Never;
     }
     let mut groups = declaration.groups.iter();
@@ -455,17 +466,17 @@ pub(super) fn except_call(component: &Name) -> String {
 }
 
 /// `host node-2`, `hosts node-1 and node-2`
-fn domains(kind: FailureDomain, lost: &[DomainMembers<'_>]) -> String {
+fn format_domains(kind: FailureDomain, lost: &[DomainMembers<'_>]) -> String {
     let names: Vec<Domain<'_>> = lost.iter().map(|share| share.domain).collect();
     let plural = if names.len() == 1 { "" } else { "s" };
-    format!("{kind}{plural} {}", listed(&names))
+    format!("{kind}{plural} {}", format_list(&names))
 }
 
 /// `1 of 3 is left, 2 are needed`
 fn survivors_text(condition: &Condition<'_>, lost: &[DomainMembers<'_>]) -> String {
     let are = |number: usize| if number < 2 { "is" } else { "are" };
     let members = condition.members.len();
-    let left = survivors(condition, lost);
+    let left = survivor_count(condition, lost);
     let some = match left {
         0 => "none".to_owned(),
         some => some.to_string(),
@@ -479,7 +490,7 @@ fn survivors_text(condition: &Condition<'_>, lost: &[DomainMembers<'_>]) -> Stri
 }
 
 /// `a`, `a and b`, `a, b and c`, `a, b, c, d, e, f and 12 more`
-fn listed(names: &[impl Display]) -> String {
+fn format_list(names: &[impl Display]) -> String {
     if names.len() <= MAX_LISTED + 1 {
         return joined(names, "and");
     }

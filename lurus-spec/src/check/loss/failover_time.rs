@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use super::counterexample::except_call;
 use super::sites::site_claims;
 use super::{TimedClaim, client_conditions, timed_claims};
-use crate::component::{Check, Cluster, Rule, View, seconds, ticked};
-use crate::localization::listed;
-use crate::product::rules::failover::pause_of;
+use crate::component::{Check, Cluster, Rule, View, backticked, format_seconds};
+use crate::localization::format_list;
+use crate::product::rules::failover::failover_pause;
 use crate::report::Report;
 
-pub(super) const IN_TIME: Rule = Rule {
+pub(super) const FAILOVER_TIME_RULE: Rule = Rule {
     code: "L0240",
     ensures: "Ensure every store, balanced service and virtual IP fails over within the claimed time.",
     explain: r#"`cluster.survives_within(Loss::of(1).hosts(), "30s")` claims that clients on the other hosts are served again at most
@@ -23,25 +23,25 @@ Claim a longer time, or shorten the timer that the finding names. To give one co
 It is a warning if clients with default settings would miss the time, and a proxy can prevent that. Accept it if all your clients
 have the setting that it names."#,
     source: "the timers of each product, and measurements of hosts that drop all packets",
-    check: Check::Described(in_time),
+    check: Check::Described(check_failover_time),
 };
 
-fn in_time(view: &View<'_>, report: &mut Report) {
+fn check_failover_time(view: &View<'_>, report: &mut Report) {
     // The time is claimed for the cluster as described. A platform that replaces components has timers of its own.
     if view.site.platform.is_some() {
         return;
     }
     for (component, _) in &view.declared {
         let (name, origin) = component.meta().name.clone().into_parts();
-        let Some(pause) = pause_of(*component, &view.site) else {
+        let Some(pause) = failover_pause(*component, &view.site) else {
             continue;
         };
         let declaration = || component.meta().hosts().iter().copied().collect();
-        let hosts = pause.after_losing.clone().unwrap_or_else(declaration);
+        let hosts = pause.trigger_hosts.clone().unwrap_or_else(declaration);
         let claims = timed_claims(&view.site, &view.by_component, &name, &hosts);
         let Some(TimedClaim {
             time: claim,
-            waiting,
+            waiting_clients,
             ..
         }) = claims.into_iter().next()
         else {
@@ -49,12 +49,15 @@ fn in_time(view: &View<'_>, report: &mut Report) {
         };
         let (total, claimed) = (pause.total(), claim.value);
         if total > claimed {
-            let mut finding = IN_TIME
+            let mut finding = FAILOVER_TIME_RULE
                 .error(format!("`{name}` cannot fail over within {claimed}"))
                 .primary(claim.origin.clone(), "the claimed time")
-                .secondary(origin.clone(), format!("may pause for {}", seconds(total)));
+                .secondary(
+                    origin.clone(),
+                    format!("may pause for {}", format_seconds(total)),
+                );
             for (time, step) in &pause.steps {
-                finding = finding.note(format!("{}: {step}", seconds(*time)));
+                finding = finding.note(format!("{}: {step}", format_seconds(*time)));
             }
             let shortest = total.as_millis().div_ceil(1000);
             let mut help = format!("claim `\"{shortest}s\"`, the shortest time that it can keep");
@@ -63,20 +66,20 @@ fn in_time(view: &View<'_>, report: &mut Report) {
                     .fix_advice
                     .map(|remedy| format!("; for less, {remedy}")),
             );
-            if !waiting.is_empty() {
+            if !waiting_clients.is_empty() {
                 let note = format!(
                     "the claim leaves `{name}` out, but not {}",
-                    ticked(&waiting)
+                    backticked(&waiting_clients)
                 );
                 finding = finding.note(note);
-                let calls: String = waiting.into_iter().map(except_call).collect();
+                let calls: String = waiting_clients.into_iter().map(except_call).collect();
                 help += &format!("; or add `{calls}` to it");
             }
             report.push(finding.help(help));
         }
         if let (Some(setting), Some(advice)) = (pause.client_setting, pause.proxy_advice) {
             report.push(
-                IN_TIME
+                FAILOVER_TIME_RULE
                     .warning(format!(
                         "clients of `{name}` may wait for minutes at a lost host"
                     ))
@@ -92,17 +95,20 @@ fn in_time(view: &View<'_>, report: &mut Report) {
 pub fn explain_failover(cluster: &Cluster) -> String {
     let view = View::new(cluster);
     let mut text = String::new();
-    let mut said = BTreeSet::new();
+    let mut reported = BTreeSet::new();
     for one in site_claims(&view.site, &view.by_component) {
         for outage in &one.outages {
-            let sentence = format!("{} is down {}", one.site, outage.when());
-            if said.insert(sentence.clone()) {
-                text += &format!("{sentence}: the claim excepts {}\n", listed(&outage.causes));
+            let sentence = format!("{} is down {}", one.site, outage.condition_text());
+            if reported.insert(sentence.clone()) {
+                text += &format!(
+                    "{sentence}: the claim excepts {}\n",
+                    format_list(&outage.causes)
+                );
             }
         }
     }
     for (component, _) in &view.declared {
-        let Some(pause) = pause_of(*component, &view.site) else {
+        let Some(pause) = failover_pause(*component, &view.site) else {
             continue;
         };
         let name = &component.meta().name.value;
@@ -112,10 +118,10 @@ pub fn explain_failover(cluster: &Cluster) -> String {
         };
         text += &format!(
             "{name} pauses for at most {} ({claim})\n",
-            seconds(pause.total())
+            format_seconds(pause.total())
         );
         for (time, step) in pause.steps {
-            text += &format!("  {:>5}  {step}\n", seconds(time));
+            text += &format!("  {:>5}  {step}\n", format_seconds(time));
         }
         if let Some(setting) = pause.client_setting {
             text += &format!("  only if clients set {setting}\n");

@@ -14,7 +14,9 @@ pub fn outages<'a>(checked: &'a Checked<'_>) -> BTreeMap<&'a str, Vec<&'a Name>>
     for component in topology.components() {
         for condition in topology.conditions(component) {
             let spare = condition.members.len().saturating_sub(condition.minimum);
-            let shares = topology.shares(condition, FailureDomain::Host).into_iter();
+            let shares = topology
+                .members_by_domain(condition, FailureDomain::Host)
+                .into_iter();
             for share in shares.filter(|share| share.members.len() > spare) {
                 let stopped = outages.entry(share.members[0].host.name()).or_default();
                 stopped.insert(component);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::topology::{Condition, Domain, Topology};
 use crate::component::{Declarations, HttpRoute, HttpSite, Site, name_of};
 use crate::literal::{DomainName, Name};
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::Loss;
 
 /// One claim, for one domain name of an edge.
@@ -20,7 +20,7 @@ pub(crate) struct SiteClaim<'a> {
 /// A failure that a claim covers, and that stops a site or one of its routes.
 pub(crate) struct SiteOutage<'a> {
     /// The hosts or zones that fail together.
-    pub(crate) lost: Vec<Domain<'a>>,
+    pub(crate) lost_domains: Vec<Domain<'a>>,
     /// `None` if all routes stop.
     route: Option<String>,
     /// The excepted components that the failure itself stops, and that the requests need.
@@ -29,15 +29,19 @@ pub(crate) struct SiteOutage<'a> {
 
 impl SiteOutage<'_> {
     /// What follows "is down": `for /media/ while node-1 is`.
-    pub(crate) fn when(&self) -> String {
-        let lost = self.lost.iter().map(|domain| match domain {
+    pub(crate) fn condition_text(&self) -> String {
+        let lost = self.lost_domains.iter().map(|domain| match domain {
             Domain::Host(host) => (*host).to_owned(),
             Domain::Zone(zone) => format!("zone {zone}"),
         });
-        let verb = if self.lost.len() == 1 { "is" } else { "are" };
+        let verb = if self.lost_domains.len() == 1 {
+            "is"
+        } else {
+            "are"
+        };
         let route = self.route.as_ref();
         let part = route.map_or_default(|route| format!("for {route} "));
-        format!("{part}while {} {verb}", listed(lost))
+        format!("{part}while {} {verb}", format_list(lost))
     }
 }
 
@@ -45,7 +49,7 @@ pub(crate) fn site_claims<'a>(
     site: &Site<'a>,
     declarations: &'a Declarations,
 ) -> Vec<SiteClaim<'a>> {
-    let cluster = site.described;
+    let cluster = site.description;
     let claims = cluster.survives.iter().map(|claim| &claim.value);
     let claims = Vec::from_iter(claims.filter(|claim| claim.count > 0));
     let (mut public, mut proxies) = (Vec::new(), BTreeMap::new());
@@ -64,23 +68,26 @@ pub(crate) fn site_claims<'a>(
     }
     let topology = Topology::of(site, declarations);
     let failures = Vec::from_iter(claims.iter().map(|claim| failures(&topology, claim)));
-    let stopped = failures.iter().flatten().flat_map(|one| &one.stopped);
+    let stopped = failures
+        .iter()
+        .flatten()
+        .flat_map(|one| &one.stopped_components);
     let dependents = BTreeSet::from_iter(stopped.copied()).into_iter();
     let dependents = BTreeMap::from_iter(dependents.map(|name| (name, topology.dependents(name))));
 
     let mut all = Vec::new();
     for (edge, domain, routes) in public {
         let addresses = dependents.keys().copied().filter(|name| {
-            let mut floating = declarations[*name].floating.iter();
+            let mut floating = declarations[*name].floating_addresses.iter();
             floating.any(|address| address.group == *edge)
         });
-        let entrance = BTreeSet::from_iter(addresses.chain([edge]));
+        let entry_components = BTreeSet::from_iter(addresses.chain([edge]));
         let routes = Vec::from_iter(routes.iter().map(|route| {
             let mut path = RequestPath::default();
-            path.follow(route, &proxies);
+            path.follow_route(route, &proxies);
             let needed = dependents.iter().filter(|(name, dependents)| {
                 let needs_it = |server: &&Name| server == *name || dependents.contains(*server);
-                entrance.contains(**name)
+                entry_components.contains(**name)
                     || path.proxies.contains(**name)
                     || path.servers.iter().any(needs_it)
             });
@@ -105,36 +112,47 @@ fn outages<'a>(
     failures: &[Failure<'a>],
 ) -> Vec<SiteOutage<'a>> {
     let mut outages: Vec<SiteOutage<'a>> = Vec::new();
-    for Failure { lost, stopped } in failures {
-        let down = routes.iter().map(|(paths, needed)| SiteOutage {
-            lost: lost.clone(),
+    for Failure {
+        lost_domains,
+        stopped_components,
+    } in failures
+    {
+        let route_outages = routes.iter().map(|(paths, needed)| SiteOutage {
+            lost_domains: lost_domains.clone(),
             route: Some((*paths).to_owned()),
-            causes: needed & stopped,
+            causes: needed & stopped_components,
         });
-        let mut down = Vec::from_iter(down.filter(|outage| !outage.causes.is_empty()));
-        if down.len() == routes.len() {
-            down = vec![SiteOutage {
-                lost: lost.clone(),
+        let mut route_outages =
+            Vec::from_iter(route_outages.filter(|outage| !outage.causes.is_empty()));
+        if route_outages.len() == routes.len() {
+            route_outages = vec![SiteOutage {
+                lost_domains: lost_domains.clone(),
                 route: None,
-                causes: down.into_iter().flat_map(|one| one.causes).collect(),
+                causes: route_outages
+                    .into_iter()
+                    .flat_map(|one| one.causes)
+                    .collect(),
             }];
         }
         // What is down with one host is no news with a second.
-        down.retain(|outage| {
+        route_outages.retain(|outage| {
             !outages.iter().any(|smaller| {
                 (smaller.route.is_none() || smaller.route == outage.route)
-                    && smaller.lost.iter().all(|domain| lost.contains(domain))
+                    && smaller
+                        .lost_domains
+                        .iter()
+                        .all(|domain| lost_domains.contains(domain))
             })
         });
-        outages.extend(down);
+        outages.extend(route_outages);
     }
     outages
 }
 
 /// Hosts or zones that fail together, and the excepted components that lose too many members with them.
 struct Failure<'a> {
-    lost: Vec<Domain<'a>>,
-    stopped: BTreeSet<&'a Name>,
+    lost_domains: Vec<Domain<'a>>,
+    stopped_components: BTreeSet<&'a Name>,
 }
 
 /// The smallest first. It has every single host or zone, but of their combinations only one for each condition: all would be too many.
@@ -147,7 +165,7 @@ fn failures<'a>(topology: &Topology<'a>, claim: &Loss) -> Vec<Failure<'a>> {
         excepted.flat_map(|name| topology.conditions(name).iter().map(move |one| (name, one)));
     let conditions = Vec::from_iter(conditions);
     let combinations = conditions.iter().filter_map(|(_, condition)| {
-        let shares = topology.smallest_break(condition, kind)?;
+        let shares = topology.minimal_cut_set(condition, kind)?;
         let mut lost = Vec::from_iter(shares.iter().map(|share| share.domain));
         lost.sort();
         (2..=claim.count).contains(&lost.len()).then_some(lost)
@@ -155,19 +173,23 @@ fn failures<'a>(topology: &Topology<'a>, claim: &Loss) -> Vec<Failure<'a>> {
     let combinations = BTreeSet::from_iter(combinations);
     let single = topology.domains(kind).into_iter().map(|one| vec![one]);
     let mut losses = Vec::from_iter(single.chain(combinations));
-    if let Some(zone) = &claim.named {
+    if let Some(zone) = &claim.named_domain {
         losses.retain(|lost| lost[..] == [Domain::Zone(zone.as_str())]);
     }
     losses.sort_by_key(Vec::len);
     let failures = losses.into_iter().filter_map(|lost| {
         let breaks = |condition: &Condition<'a>| {
             let members = condition.members.iter();
-            let left = members.filter(|member| !lost.contains(&topology.domain_of(member, kind)));
-            left.count() < condition.minimum
+            let survivors =
+                members.filter(|member| !lost.contains(&topology.domain_of(member, kind)));
+            survivors.count() < condition.minimum
         };
-        let broken = conditions.iter().filter(|(_, one)| breaks(one));
-        let stopped = BTreeSet::from_iter(broken.map(|(name, _)| *name));
-        (!stopped.is_empty()).then_some(Failure { lost, stopped })
+        let violated = conditions.iter().filter(|(_, one)| breaks(one));
+        let stopped_components = BTreeSet::from_iter(violated.map(|(name, _)| *name));
+        (!stopped_components.is_empty()).then_some(Failure {
+            lost_domains: lost,
+            stopped_components,
+        })
     });
     failures.collect()
 }
@@ -181,21 +203,24 @@ struct RequestPath<'r> {
 }
 
 impl<'r> RequestPath<'r> {
-    fn follow(&mut self, route: &'r HttpRoute, proxies: &'r BTreeMap<&Name, HttpSite>) {
+    fn follow_route(&mut self, route: &'r HttpRoute, proxies: &'r BTreeMap<&Name, HttpSite>) {
         let mut next = vec![(route.path.as_str(), &route.to.component)];
         let mut seen = BTreeSet::new();
-        while let Some((under, server)) = next.pop() {
+        while let Some((path_prefix, server)) = next.pop() {
             let Some(proxy) = proxies.get(server) else {
                 self.servers.insert(server);
                 continue;
             };
-            if !seen.insert((under, server)) {
+            if !seen.insert((path_prefix, server)) {
                 continue;
             }
             self.proxies.insert(server);
-            let whole = proxy.candidates(under).into_iter().map(|one| (under, one));
+            let whole = proxy
+                .candidates(path_prefix)
+                .into_iter()
+                .map(|one| (path_prefix, one));
             let parts = proxy.prefix_routes().map(|one| (one.path.as_str(), one));
-            let parts = parts.filter(|(path, _)| path.starts_with(under));
+            let parts = parts.filter(|(path, _)| path.starts_with(path_prefix));
             next.extend(
                 whole
                     .chain(parts)

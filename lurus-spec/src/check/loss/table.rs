@@ -1,6 +1,6 @@
 //! The table of the failures that each component survives, independent of the cluster's claims.
 
-use super::survivors;
+use super::survivor_count;
 use super::topology::{Condition, Domain, Topology};
 use crate::component::Checked;
 use crate::literal::Name;
@@ -13,15 +13,15 @@ pub fn survival_table(checked: &Checked<'_>) -> Vec<SurvivalRow> {
     let mut domains = topology.domains(FailureDomain::Zone).into_iter();
     let has_zones = domains.any(|domain| matches!(domain, Domain::Zone(_)));
     let row = |component| {
-        let (hosts, stopped_by) = tolerated(&topology, component, FailureDomain::Host);
+        let (hosts, stopped_by) = tolerated_losses(&topology, component, FailureDomain::Host);
         let conditions = topology.conditions(component).iter();
         let without = topology.optional_dependencies(component).into_iter();
         let needed_by = topology.dependents(component).into_iter();
         SurvivalRow {
             component: component.clone(),
-            conditions: conditions.map(serves_with).collect(),
+            conditions: conditions.map(serving_condition).collect(),
             hosts,
-            zones: has_zones.then(|| tolerated(&topology, component, FailureDomain::Zone).0),
+            zones: has_zones.then(|| tolerated_losses(&topology, component, FailureDomain::Zone).0),
             stopped_by,
             needs: topology.needs(component).cloned().collect(),
             optional_dependencies: without.cloned().collect(),
@@ -43,7 +43,7 @@ pub struct SurvivalRow {
     /// The number of zones that may be lost at once; `None` if the inventory has no zones.
     pub zones: Option<usize>,
     /// The smallest loss of hosts that stops it, with the reason; `None` if no loss does.
-    pub stopped_by: Option<StoppedBy>,
+    pub stopped_by: Option<MinimalOutage>,
     /// Components that it needs directly, with the balancers in front of them, by name.
     pub needs: Vec<Name>,
     /// Components that it uses but can work without, by name.
@@ -60,12 +60,12 @@ pub struct ServingCondition {
     /// How many of them must be alive.
     pub minimum: usize,
     /// The total number of them.
-    pub of: usize,
+    pub total: usize,
 }
 
 /// The smallest loss that stops a component.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StoppedBy {
+pub struct MinimalOutage {
     /// The hosts that are lost.
     pub hosts: Vec<String>,
     /// The component whose condition breaks, if it is not the component itself but one that it needs.
@@ -77,35 +77,38 @@ pub struct StoppedBy {
 }
 
 /// The number of domains that may be lost, whichever they are, and the condition that the next loss breaks.
-fn tolerated<'a>(
+fn tolerated_losses<'a>(
     topology: &Topology<'a>,
     component: &'a Name,
     kind: FailureDomain,
-) -> (usize, Option<StoppedBy>) {
-    let broken = topology.relies_on(component).into_iter().flat_map(|name| {
-        let conditions = topology.conditions(name).iter();
-        conditions.filter_map(move |condition| {
-            Some((name, condition, topology.smallest_break(condition, kind)?))
-        })
-    });
+) -> (usize, Option<MinimalOutage>) {
+    let violated = topology
+        .transitive_needs(component)
+        .into_iter()
+        .flat_map(|name| {
+            let conditions = topology.conditions(name).iter();
+            conditions.filter_map(move |condition| {
+                Some((name, condition, topology.minimal_cut_set(condition, kind)?))
+            })
+        });
     // Of several equal losses this takes the first, whose cause is nearest to the component.
-    let first = broken.min_by_key(|(_, _, lost)| lost.len());
+    let first = violated.min_by_key(|(_, _, lost)| lost.len());
     let Some((cause, condition, lost)) = first else {
         return (topology.domains(kind).len(), None);
     };
-    let stopped_by = StoppedBy {
+    let stopped_by = MinimalOutage {
         hosts: lost.iter().map(|share| share.domain.to_string()).collect(),
         cause: (cause != component).then(|| cause.clone()),
-        survivors: survivors(condition, &lost),
-        condition: serves_with(condition),
+        survivors: survivor_count(condition, &lost),
+        condition: serving_condition(condition),
     };
     (lost.len().saturating_sub(1), Some(stopped_by))
 }
 
-fn serves_with(condition: &Condition<'_>) -> ServingCondition {
+fn serving_condition(condition: &Condition<'_>) -> ServingCondition {
     ServingCondition {
         description: condition.description.as_ref().clone(),
         minimum: condition.minimum,
-        of: condition.members.len(),
+        total: condition.members.len(),
     }
 }

@@ -27,7 +27,7 @@ const HOSTS: [HostRef; 7] = [
 
 /// A component that declares what a test says.
 #[derive(Clone, Debug)]
-struct Fixed {
+struct StubComponent {
     meta: Meta,
     declaration: Declaration,
 }
@@ -41,7 +41,7 @@ impl ComponentRef for FixedRef {
     }
 }
 
-impl Fixed {
+impl StubComponent {
     /// A group with a member on each of these hosts; every member is placed by a line of its own.
     #[track_caller]
     fn new(component: &str, hosts: &[HostRef]) -> Self {
@@ -58,7 +58,7 @@ impl Fixed {
                 ports: Vec::new(),
                 memory: Size::mib(1),
                 memory_origin: Origin::at("spec/test.rs", 1, 1),
-                copy_of: None,
+                replica_of: None,
                 origin: Origin::at("spec/test.rs", index, 1),
             })
             .collect();
@@ -102,7 +102,7 @@ impl Fixed {
     }
 }
 
-impl Settings for Fixed {
+impl Settings for StubComponent {
     fn kind(&self) -> &'static str {
         "fixed"
     }
@@ -117,7 +117,7 @@ impl Settings for Fixed {
     }
 }
 
-impl Described for Fixed {
+impl Described for StubComponent {
     type Ref = FixedRef;
     const OPTIONS: &'static [OptionDoc] = &[];
     const DOC: &'static str = "";
@@ -127,7 +127,7 @@ impl Described for Fixed {
     }
 }
 
-impl Component for Fixed {
+impl Component for StubComponent {
     fn declare(&self, _site: &Site<'_>) -> Declaration {
         self.declaration.clone()
     }
@@ -154,7 +154,7 @@ fn inventory(zones: &str) -> Inventory {
 }
 
 /// The findings of these rules, without colours and without source lines.
-fn findings(zones: &str, claims: &[Loss], components: &[Fixed]) -> String {
+fn findings(zones: &str, claims: &[Loss], components: &[StubComponent]) -> String {
     let mut cluster = Cluster::new("test", inventory(zones));
     for claim in claims {
         cluster = cluster.survives(claim.clone());
@@ -187,9 +187,13 @@ fn findings(zones: &str, claims: &[Loss], components: &[Fixed]) -> String {
 
 #[test]
 fn a_majority_on_one_host() {
-    let nats = Fixed::new("nats", &[HOSTS[0], HOSTS[1], HOSTS[1]]).majority();
-    let gateway = Fixed::new("gateway", &HOSTS[..3]).any().needs("nats");
-    let billing = Fixed::new("billing", &HOSTS[..2]).any().needs("gateway");
+    let nats = StubComponent::new("nats", &[HOSTS[0], HOSTS[1], HOSTS[1]]).majority();
+    let gateway = StubComponent::new("gateway", &HOSTS[..3])
+        .any()
+        .needs("nats");
+    let billing = StubComponent::new("billing", &HOSTS[..2])
+        .any()
+        .needs("gateway");
     insta::assert_snapshot!(findings("abc", &[Loss::of(1).hosts()], &[nats, gateway, billing]), @r"
     L0204 losing host h2 stops `nats`
       label: `nats-2` is on h2
@@ -203,8 +207,8 @@ fn a_majority_on_one_host() {
 
 #[test]
 fn too_few_members() {
-    let nats = Fixed::new("nats", &HOSTS[..2]).majority();
-    let lone = Fixed::new("lone", &HOSTS[..1]);
+    let nats = StubComponent::new("nats", &HOSTS[..2]).majority();
+    let lone = StubComponent::new("lone", &HOSTS[..1]);
     insta::assert_snapshot!(findings("abc", &[Loss::of(1).hosts()], &[nats, lone]), @r"
     L0204 losing host h1 stops `lone`
       label: `lone-1` is on h1
@@ -221,7 +225,7 @@ fn too_few_members() {
 
 #[test]
 fn two_hosts_at_once() {
-    let nats = Fixed::new("nats", &HOSTS[..3]).majority();
+    let nats = StubComponent::new("nats", &HOSTS[..3]).majority();
     insta::assert_snapshot!(findings("aabbc", &[Loss::of(2).hosts()], std::slice::from_ref(&nats)), @r"
     L0204 losing hosts h1 and h2 stops `nats`
       label: `nats-1` is on h1
@@ -242,7 +246,7 @@ fn two_hosts_at_once() {
 
 #[test]
 fn a_zone_takes_all_its_hosts() {
-    let nats = Fixed::new("nats", &HOSTS[..3]).majority();
+    let nats = StubComponent::new("nats", &HOSTS[..3]).majority();
     let claims = [Loss::of(1).hosts(), Loss::of(1).zones()];
     insta::assert_snapshot!(findings("aabc", &claims, &[nats]), @r"
     L0204 losing zone a stops `nats`
@@ -256,8 +260,10 @@ fn a_zone_takes_all_its_hosts() {
 
 #[test]
 fn what_a_claim_leaves_out_is_accepted_and_what_needs_it_is_not() {
-    let lone = Fixed::new("lone", &HOSTS[..1]).any();
-    let gateway = Fixed::new("web-gateway", &HOSTS[..3]).any().needs("lone");
+    let lone = StubComponent::new("lone", &HOSTS[..1]).any();
+    let gateway = StubComponent::new("web-gateway", &HOSTS[..3])
+        .any()
+        .needs("lone");
     let claim = Loss::of(1).hosts().except(&lone.reference());
     let claims = [claim.clone()];
     assert_eq!(findings("abc", &claims, std::slice::from_ref(&lone)), "");
@@ -275,7 +281,7 @@ fn what_a_claim_leaves_out_is_accepted_and_what_needs_it_is_not() {
 
 #[test]
 fn claims_that_cannot_be_tried() {
-    let nats = Fixed::new("nats", &HOSTS[..3]).majority();
+    let nats = StubComponent::new("nats", &HOSTS[..3]).majority();
     let one = std::slice::from_ref(&nats);
     // A host that carries nothing needs no zone.
     assert_eq!(findings("abc.", &[Loss::of(1).zones()], one), "");
@@ -308,7 +314,7 @@ fn claims_that_cannot_be_tried() {
 #[test]
 fn one_of_two_zones_may_be_lost_alone() {
     // Three servers in `a` and two in `b`: `a` holds the majority.
-    let etcd = Fixed::new("etcd", &HOSTS[..5]).majority();
+    let etcd = StubComponent::new("etcd", &HOSTS[..5]).majority();
     let of = |zone| findings("aaabb", &[Loss::zone(zone)], std::slice::from_ref(&etcd));
     assert_eq!(of("b"), "");
     insta::assert_snapshot!(of("a"), @r"
@@ -329,7 +335,7 @@ fn one_of_two_zones_may_be_lost_alone() {
 
 #[test]
 fn a_condition_that_never_holds() {
-    let mut nats = Fixed::new("nats", &HOSTS[..3]);
+    let mut nats = StubComponent::new("nats", &HOSTS[..3]);
     nats.declaration.survival.push(Survival {
         what: "four servers".into(),
         of: nats.members(),
@@ -346,9 +352,9 @@ fn a_condition_that_never_holds() {
 #[test]
 fn the_table_follows_needs() {
     let mut cluster = Cluster::new("test", inventory("aabbc"));
-    cluster.add(Fixed::new("etcd", &HOSTS[..5]).majority());
-    cluster.add(Fixed::new("pg", &HOSTS[..4]).any().needs("etcd"));
-    cluster.add(Fixed::new("lone", &HOSTS[..1]).any().needs("pg"));
+    cluster.add(StubComponent::new("etcd", &HOSTS[..5]).majority());
+    cluster.add(StubComponent::new("pg", &HOSTS[..4]).any().needs("etcd"));
+    cluster.add(StubComponent::new("lone", &HOSTS[..1]).any().needs("pg"));
     let checked = View::new(&cluster).checked(Report::default());
     let rows = survival_table(&checked);
     let lines: Vec<String> = rows.iter().map(line).collect();
@@ -361,7 +367,7 @@ fn the_table_follows_needs() {
 
 fn line(row: &SurvivalRow) -> String {
     let counted = |condition: &ServingCondition, left: usize| {
-        format!("{} {left}/{}", condition.description, condition.of)
+        format!("{} {left}/{}", condition.description, condition.total)
     };
     let conditions: Vec<String> = row
         .conditions
@@ -393,7 +399,7 @@ fn line(row: &SurvivalRow) -> String {
 
 /// A small cluster: zones of hosts, and for each component the hosts of its members, how many must be alive, and
 /// what it needs (itself too, and in circles).
-fn clusters() -> impl Strategy<Value = (String, Vec<Fixed>)> {
+fn clusters() -> impl Strategy<Value = (String, Vec<StubComponent>)> {
     let part = (
         prop::collection::vec((prop::collection::vec(0_usize..7, 1..6), 0_usize..6), 1..3),
         prop::collection::vec(0_usize..5, 0..3),
@@ -408,7 +414,7 @@ fn clusters() -> impl Strategy<Value = (String, Vec<Fixed>)> {
                     .iter()
                     .flat_map(|(hosts, _)| hosts.iter().map(|host| HOSTS[*host]))
                     .collect();
-                let mut fixed = Fixed::new(&component, &hosts);
+                let mut fixed = StubComponent::new(&component, &hosts);
                 let mut members = fixed.members().into_iter();
                 for (hosts, at_least) in conditions {
                     fixed.declaration.survival.push(Survival {
@@ -429,7 +435,7 @@ fn clusters() -> impl Strategy<Value = (String, Vec<Fixed>)> {
 /// stopped, until nothing changes.
 fn stopped_by(
     inventory: &Inventory,
-    components: &[Fixed],
+    components: &[StubComponent],
     lost: &[&str],
     kind: FailureDomain,
 ) -> BTreeSet<Name> {
@@ -441,7 +447,7 @@ fn stopped_by(
         };
         lost.contains(&domain)
     };
-    let broken = |component: &Fixed| {
+    let broken = |component: &StubComponent| {
         let members = &component.declaration.groups[0].members;
         component.declaration.survival.iter().any(|survival| {
             let alive = members
@@ -502,10 +508,10 @@ proptest! {
         for component in &components {
             let name = &component.meta.name.value;
             let found = topology
-                .relies_on(name)
+                .transitive_needs(name)
                 .into_iter()
                 .flat_map(|name| topology.conditions(name))
-                .filter_map(|condition| topology.smallest_break(condition, kind))
+                .filter_map(|condition| topology.minimal_cut_set(condition, kind))
                 .min_by_key(Vec::len);
             prop_assert_eq!(found.as_ref().map(Vec::len), smallest.get(name).copied());
             // The counter-example is one.

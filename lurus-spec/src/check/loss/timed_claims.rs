@@ -12,7 +12,7 @@ pub(crate) struct TimedClaim<'a> {
     pub(crate) loss: &'a Loss,
     pub(crate) time: &'a Setting<Duration>,
     /// If the claim leaves the component out, those that it covers and that wait for the component.
-    pub(crate) waiting: Vec<&'a Name>,
+    pub(crate) waiting_clients: Vec<&'a Name>,
 }
 
 /// The claims that bind a component, and whose failures can take one of these hosts. The shortest time comes first.
@@ -23,28 +23,28 @@ pub(crate) fn timed_claims<'a>(
     hosts: &BTreeSet<HostRef>,
 ) -> Vec<TimedClaim<'a>> {
     let mut claims = Vec::new();
-    for claim in &site.described.survives {
+    for claim in &site.description.survives {
         let loss = &claim.value;
         let time = loss.within.as_ref();
         let Some(time) = time.filter(|_| loss.max_lost(hosts, site.inventory) > 0) else {
             continue;
         };
-        let is_left_out = loss.except.contains(component);
+        let is_excepted = loss.except.contains(component);
         let waiting = declarations.keys().filter(|other| {
-            is_left_out
+            is_excepted
                 && !loss.except.contains(*other)
                 && waits_for(declarations, other, component)
         });
         let waiting: Vec<&Name> = waiting.collect();
-        if !is_left_out || !waiting.is_empty() {
+        if !is_excepted || !waiting.is_empty() {
             claims.push(TimedClaim {
                 loss,
                 time,
-                waiting,
+                waiting_clients: waiting,
             });
         }
     }
-    claims.sort_by_key(|claim| (claim.time.value, claim.waiting.len()));
+    claims.sort_by_key(|claim| (claim.time.value, claim.waiting_clients.len()));
     claims
 }
 
@@ -64,9 +64,9 @@ fn waits_for(declarations: &Declarations, client: &Name, server: &Name) -> bool 
         }
         if seen.insert(wanted) {
             let provider = declarations.get(&wanted.component);
-            let behind = provider
-                .and_then(|declaration| declaration.endpoint(&wanted.endpoint)?.behind.as_ref());
-            due.extend(behind.map_or_else(|| needs(&wanted.component), |behind| vec![behind]));
+            let backend = provider
+                .and_then(|declaration| declaration.endpoint(&wanted.endpoint)?.backend.as_ref());
+            due.extend(backend.map_or_else(|| needs(&wanted.component), |backend| vec![backend]));
         }
     }
     false

@@ -30,7 +30,7 @@ use crate::product::rules::failover::promotions_of;
 #[derive(Debug)]
 pub(crate) struct Topology<'a> {
     inventory: &'a Inventory,
-    parts: BTreeMap<&'a Name, Dependencies<'a>>,
+    dependencies: BTreeMap<&'a Name, Dependencies<'a>>,
     needed_by: BTreeMap<&'a Name, Vec<&'a Name>>,
 }
 
@@ -54,7 +54,7 @@ pub(crate) struct Condition<'a> {
     /// The number of them that must be alive.
     pub(crate) minimum: usize,
     /// How that number changes with the number of members.
-    pub(crate) growth: MinimumRule,
+    pub(crate) minimum_rule: MinimumRule,
 }
 
 /// How the minimum of a condition follows the number of its members.
@@ -70,7 +70,7 @@ pub(crate) enum MinimumRule {
 impl Condition<'_> {
     /// The minimum if it had so many members.
     pub(crate) fn minimum_for(&self, members: usize) -> usize {
-        match self.growth {
+        match self.minimum_rule {
             MinimumRule::Fixed => self.minimum,
             MinimumRule::Majority => members / 2 + 1,
             MinimumRule::AllBut(spare) => members - spare(members),
@@ -105,11 +105,15 @@ pub(crate) struct DomainMembers<'a> {
 impl<'a> Topology<'a> {
     pub(crate) fn of(site: &Site<'a>, declarations: &'a Declarations) -> Self {
         let mut topology = Self::new(site.inventory, declarations);
-        for component in &site.described.components {
+        for component in &site.description.components {
             let name = name_of(component.as_ref());
-            if let Some((part, own)) = topology.parts.get_mut(name).zip(declarations.get(name)) {
+            if let Some((part, own)) = topology
+                .dependencies
+                .get_mut(name)
+                .zip(declarations.get(name))
+            {
                 for promotion in promotions_of(component.as_ref(), own, site) {
-                    tighten(&mut part.conditions, &promotion);
+                    apply_promotion_minimum(&mut part.conditions, &promotion);
                 }
             }
         }
@@ -123,7 +127,7 @@ impl<'a> Topology<'a> {
             let members = groups.flat_map(|group| &group.members);
             members.map(|member| (&member.name, member)).collect()
         });
-        let parts: BTreeMap<&Name, Dependencies<'a>> = declarations
+        let dependencies: BTreeMap<&Name, Dependencies<'a>> = declarations
             .iter()
             .map(|(component, declaration)| {
                 let mut conditions = conditions(declaration, |name| members.get(name).copied());
@@ -147,31 +151,31 @@ impl<'a> Topology<'a> {
             })
             .collect();
         let mut needed_by: BTreeMap<&Name, Vec<&Name>> = BTreeMap::new();
-        for (name, part) in &parts {
+        for (name, part) in &dependencies {
             for need in &part.needs {
                 needed_by.entry(*need).or_default().push(*name);
             }
         }
         Self {
             inventory,
-            parts,
+            dependencies,
             needed_by,
         }
     }
 
     pub(crate) fn components(&self) -> impl Iterator<Item = &'a Name> {
-        self.parts.keys().copied()
+        self.dependencies.keys().copied()
     }
 
     pub(crate) fn conditions(&self, component: &Name) -> &[Condition<'a>] {
-        self.parts
+        self.dependencies
             .get(component)
             .map_or(&[], |part| &part.conditions)
     }
 
     /// The components that a component needs directly, by name.
     pub(crate) fn needs(&self, component: &Name) -> impl Iterator<Item = &'a Name> {
-        self.parts
+        self.dependencies
             .get(component)
             .into_iter()
             .flat_map(|part| part.needs.iter().copied())
@@ -179,15 +183,15 @@ impl<'a> Topology<'a> {
 
     /// The components that a component uses but can work without, by name.
     pub(crate) fn optional_dependencies(&self, component: &'a Name) -> Vec<&'a Name> {
-        let needed: BTreeSet<&Name> = self.relies_on(component).into_iter().collect();
-        let part = self.parts.get(component).into_iter();
+        let needed: BTreeSet<&Name> = self.transitive_needs(component).into_iter().collect();
+        let part = self.dependencies.get(component).into_iter();
         part.flat_map(|part| part.optional.iter().copied())
             .filter(|name| !needed.contains(name))
             .collect()
     }
 
     /// The component and everything that it needs, directly or indirectly, nearest first.
-    pub(crate) fn relies_on(&self, component: &'a Name) -> Vec<&'a Name> {
+    pub(crate) fn transitive_needs(&self, component: &'a Name) -> Vec<&'a Name> {
         transitive_closure(component, |name| self.needs(name))
     }
 
@@ -202,7 +206,7 @@ impl<'a> Topology<'a> {
     }
 
     /// The domains that carry members of a condition: those with the most members first, equal ones by name.
-    pub(crate) fn shares(
+    pub(crate) fn members_by_domain(
         &self,
         condition: &Condition<'a>,
         kind: FailureDomain,
@@ -224,14 +228,14 @@ impl<'a> Topology<'a> {
 
     /// The smallest loss that breaks a condition, as the shares that are lost. `None` if no loss breaks it; empty if the
     /// condition does not hold even with every member alive.
-    pub(crate) fn smallest_break(
+    pub(crate) fn minimal_cut_set(
         &self,
         condition: &Condition<'a>,
         kind: FailureDomain,
     ) -> Option<Vec<DomainMembers<'a>>> {
         let mut alive = condition.members.len();
         let mut lost = Vec::new();
-        for share in self.shares(condition, kind) {
+        for share in self.members_by_domain(condition, kind) {
             if alive < condition.minimum {
                 return Some(lost);
             }
@@ -241,8 +245,8 @@ impl<'a> Topology<'a> {
         (alive < condition.minimum).then_some(lost)
     }
 
-    /// Whether the loss of this domain alone breaks a condition: like [`Topology::smallest_break`].
-    pub(crate) fn break_by(
+    /// Whether the loss of this domain alone breaks a condition: like [`Topology::minimal_cut_set`].
+    pub(crate) fn single_domain_cut(
         &self,
         condition: &Condition<'a>,
         kind: FailureDomain,
@@ -252,7 +256,7 @@ impl<'a> Topology<'a> {
         let Some(spare) = spare else {
             return Some(Vec::new());
         };
-        let mut shares = self.shares(condition, kind).into_iter();
+        let mut shares = self.members_by_domain(condition, kind).into_iter();
         let share = shares.find(|share| share.domain == Domain::Zone(named))?;
         (share.members.len() > spare).then(|| vec![share])
     }
@@ -306,7 +310,7 @@ fn conditions<'a>(
         members: survival.of.iter().filter_map(&mut member).collect(),
         minimum: survival.minimum,
         // One of one is both a majority and any single member. The group's quorum decides which of the two is meant.
-        growth: match survival.minimum == survival.of.len() / 2 + 1
+        minimum_rule: match survival.minimum == survival.of.len() / 2 + 1
             && (survival.of.len() > 1 || survival.of.iter().any(votes))
         {
             true => MinimumRule::Majority,
@@ -324,7 +328,7 @@ fn conditions<'a>(
             )),
             members: group.members.iter().collect(),
             minimum: 1,
-            growth: MinimumRule::Fixed,
+            minimum_rule: MinimumRule::Fixed,
         });
     declared
         .chain(implied)
@@ -334,13 +338,13 @@ fn conditions<'a>(
 }
 
 /// Raises the declared condition on a group to what its failover needs.
-fn tighten(conditions: &mut [Condition<'_>], promotion: &Promotion) {
+fn apply_promotion_minimum(conditions: &mut [Condition<'_>], promotion: &Promotion) {
     let same = conditions.iter_mut().filter(|condition| {
         let members = condition.members.iter();
-        members.map(|member| &member.name).eq(&promotion.of)
+        members.map(|member| &member.name).eq(&promotion.members)
     });
     for condition in same {
-        condition.growth = MinimumRule::AllBut(promotion.tolerated_losses);
+        condition.minimum_rule = MinimumRule::AllBut(promotion.tolerated_losses);
         let at_least = condition.minimum_for(condition.members.len());
         if at_least >= condition.minimum.max(2) {
             condition.minimum = at_least;
@@ -363,7 +367,7 @@ fn routing_conditions<'a>(
             continue;
         };
         let group = role.group().and_then(|(group, _)| provider.group(group));
-        let (Reach::Role, Some(RoleHolder::Following(_)), Some(group)) =
+        let (Reach::Role, Some(RoleHolder::Followers(_)), Some(group)) =
             (role.reach, &role.role_holder, group)
         else {
             continue;
@@ -378,7 +382,7 @@ fn routing_conditions<'a>(
             )),
             members: group.members.iter().collect(),
             minimum: 2,
-            growth: MinimumRule::Fixed,
+            minimum_rule: MinimumRule::Fixed,
         };
         roles.insert(endpoint, condition);
     }

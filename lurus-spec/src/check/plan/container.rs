@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::check::plan::broken;
-use crate::check::plan::reference::SYMBOLS;
-use crate::check::plan::storage::MOUNTS;
+use crate::check::plan::reference::SYMBOLS_RULE;
+use crate::check::plan::storage::MOUNTS_RULE;
+use crate::check::plan::workload_error;
 use crate::component::did_you_mean;
 use crate::plan::{CAPABILITIES, Container, Cost, FileMount, Plan, Workload};
 use crate::report::Report;
@@ -13,7 +13,7 @@ pub(super) fn check(plan: &Plan, report: &mut Report) {
     for (name, origin) in &plan.unknown_workloads {
         let known = plan.workloads.iter().map(|workload| workload.name.as_str());
         report.push(
-            SYMBOLS
+            SYMBOLS_RULE
                 .warning(format!(
                     "there are details of `{name}`, but no such workload"
                 ))
@@ -38,7 +38,7 @@ pub(super) fn check(plan: &Plan, report: &mut Report) {
                     CAPABILITIES.split(' '),
                     "write a name such as `NET_RAW`",
                 );
-                report.push(broken(&SYMBOLS, workload, title).help(help));
+                report.push(workload_error(&SYMBOLS_RULE, workload, title).help(help));
             }
         }
         single_files(workload, container, report);
@@ -48,7 +48,7 @@ pub(super) fn check(plan: &Plan, report: &mut Report) {
 fn single_files(workload: &Workload, container: &Container, report: &mut Report) {
     let mut refuse = |problem: String, help: &str| {
         let title = format!("`{}` {problem}", workload.name);
-        report.push(broken(&MOUNTS, workload, title).help(help.to_owned()));
+        report.push(workload_error(&MOUNTS_RULE, workload, title).help(help.to_owned()));
     };
     let mut found = BTreeMap::new();
     for directory in &workload.config {

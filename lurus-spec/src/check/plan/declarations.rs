@@ -2,11 +2,11 @@
 
 use crate::component::{Check, Rule};
 use crate::literal::{HostName, Name};
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::plan::{DeclaredGroup, Plan, Workload};
 use crate::report::{Diagnostic, Report};
 
-pub(super) const MATCHES_DECLARATION: Rule = Rule {
+pub(super) const DECLARATION_RULE: Rule = Rule {
     code: "L1006",
     ensures: "Ensure a component runs the groups that it declared, with the declared members and memory limits.",
     explain: r"Quorums, fault tolerance and memory are checked on the component's declaration, but the lowered workloads
@@ -20,7 +20,7 @@ memory to `Resources::memory`.",
 };
 
 fn check_declarations(plan: &Plan, report: &mut Report) {
-    for (name, declared) in &plan.declared {
+    for (name, declared) in &plan.declared_groups {
         match plan.workload(name) {
             Some(workload) => compare(workload, declared, report),
             // A group without members has nothing to run.
@@ -29,9 +29,9 @@ fn check_declarations(plan: &Plan, report: &mut Report) {
         }
     }
     for workload in &plan.workloads {
-        if !plan.declared.contains_key(&workload.name) {
+        if !plan.declared_groups.contains_key(&workload.name) {
             let finding =
-                MATCHES_DECLARATION.error(format!("`{}` runs but is not declared", workload.name));
+                DECLARATION_RULE.error(format!("`{}` runs but is not declared", workload.name));
             let by = format!("`{}` lowers it", workload.component);
             report.push(finding.primary(workload.resources.origin.clone(), by));
         }
@@ -47,7 +47,7 @@ fn compare(workload: &Workload, declared: &DeclaredGroup, report: &mut Report) {
     if lowered != placed {
         let hosts = |hosts: &[&HostName]| match hosts {
             [] => "nowhere".to_owned(),
-            _ => format!("on {}", listed(hosts)),
+            _ => format!("on {}", format_list(hosts)),
         };
         report.push(
             finding(name, declared, "does not run on its declared hosts")
@@ -65,7 +65,7 @@ fn compare(workload: &Workload, declared: &DeclaredGroup, report: &mut Report) {
 
 fn finding(group: &Name, declared: &DeclaredGroup, what: &str) -> Diagnostic {
     let of = format!("a group of `{}`", declared.component);
-    MATCHES_DECLARATION
+    DECLARATION_RULE
         .error(format!("`{group}` {what}"))
         .primary(declared.origin.clone(), of)
 }

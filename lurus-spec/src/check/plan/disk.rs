@@ -3,14 +3,14 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use crate::check::{MAX_LISTED, smaller, sum};
-use crate::component::{Check, Rule, at_each};
+use crate::check::{MAX_LISTED, omitted_count_text, sum};
+use crate::component::{Check, Rule, label_origins};
 use crate::literal::{HostName, Size};
 use crate::model::Host;
-use crate::plan::{LOG_FILE, LOG_FILES, Member, Plan, Volume, Workload};
+use crate::plan::{MAX_LOG_FILE_SIZE, MAX_LOG_FILES, Member, Plan, Volume, Workload};
 use crate::report::{Diagnostic, Report};
 
-pub(super) const DISK: Rule = Rule {
+pub(super) const DISK_RULE: Rule = Rule {
     code: "L0510",
     ensures: "Ensure the volumes and logs of a host's members fit on its disk, with 15 % to spare.",
     explain: r"A volume has a size, up to which its program may fill it: with an append-only file that is rewritten next
@@ -23,16 +23,16 @@ when they are nearly full, and an alert at 85 % leaves time to act.
 Give the host a larger disk and write its size in `spec/*.toml`, lower the setting that makes the largest volume so
 large (retention, memory of a store, size of streams), or move a component to another host.",
     source: "the disk budget of a node; ext4 reserves 5 % for root, and slows down when it is nearly full",
-    check: Check::Planned(disk),
+    check: Check::Planned(check_disk),
 };
 
 /// The percentage of a disk that volumes and logs may fill.
-const USABLE: u64 = 85;
+const USABLE_PERCENT: u64 = 85;
 
 /// The number of a host's members, and the volumes that they may fill.
 type DiskUsage<'a> = (u32, Vec<(&'a Member, &'a Volume)>);
 
-pub(crate) fn disk(plan: &Plan, report: &mut Report) {
+pub(crate) fn check_disk(plan: &Plan, report: &mut Report) {
     let mut hosts: BTreeMap<&HostName, DiskUsage<'_>> = BTreeMap::new();
     for workload in &plan.workloads {
         for member in &workload.members {
@@ -48,26 +48,30 @@ pub(crate) fn disk(plan: &Plan, report: &mut Report) {
     }
     for (name, kept) in hosts {
         if let Some(host) = plan.inventory.host_named(name) {
-            report.extend(overfull(plan, host, kept));
+            report.extend(disk_full_finding(plan, host, kept));
         }
     }
 }
 
-fn overfull(plan: &Plan, host: &Host, (members, mut volumes): DiskUsage<'_>) -> Option<Diagnostic> {
+fn disk_full_finding(
+    plan: &Plan,
+    host: &Host,
+    (members, mut volumes): DiskUsage<'_>,
+) -> Option<Diagnostic> {
     let stored = sum(volumes.iter().map(|(_, volume)| volume.size));
-    let logs = LOG_FILE.saturating_mul(u64::from(LOG_FILES) * u64::from(members));
+    let logs = MAX_LOG_FILE_SIZE.saturating_mul(u64::from(MAX_LOG_FILES) * u64::from(members));
     // On a platform, containers keep their log files.
-    let logs = plan.journal.map_or(logs, |journal| journal.max(logs));
+    let logs = plan.journal_size.map_or(logs, |journal| journal.max(logs));
     let needed = stored.saturating_add(logs);
-    let usable = part(host.disk, USABLE, 100);
+    let usable = fraction_of(host.disk, USABLE_PERCENT, 100);
     if needed <= usable {
         return None;
     }
     let Host { name, disk, .. } = host;
-    let wanted = enough(plan, host, needed);
+    let wanted = sufficient_disk(plan, host, needed);
     // A part of what is added stays free too.
     let missing = wanted.saturating_sub(*disk).rounded();
-    let finding = DISK
+    let finding = DISK_RULE
         .error(format!("{name} needs {missing} more disk space"))
         .primary(
             host.disk_origin.clone(),
@@ -75,7 +79,7 @@ fn overfull(plan: &Plan, host: &Host, (members, mut volumes): DiskUsage<'_>) -> 
         );
     // The order of names decides between equal volumes.
     volumes.sort_by_key(|(member, volume)| (Reverse(volume.size), &member.name, volume.name));
-    let rest = smaller(volumes.len(), "volume");
+    let rest = omitted_count_text(volumes.len(), "volume");
     let largest = volumes
         .into_iter()
         .take(MAX_LISTED)
@@ -84,12 +88,12 @@ fn overfull(plan: &Plan, host: &Host, (members, mut volumes): DiskUsage<'_>) -> 
             (&member.origin, format!("{name} may hold {size}"))
         });
     Some(
-        at_each(finding, largest)
+        label_origins(finding, largest)
             .note(format!(
                 "volumes: {}{rest}; container logs: {}; {} % of a disk is kept free",
                 stored.rounded(),
                 logs.rounded(),
-                100 - USABLE,
+                100 - USABLE_PERCENT,
             ))
             .help(format!(
                 "give {name} a `disk` of {wanted}, lower the size of a volume, or move a component to another host"
@@ -98,25 +102,25 @@ fn overfull(plan: &Plan, host: &Host, (members, mut volumes): DiskUsage<'_>) -> 
 }
 
 /// The disk with which a host passes. A volume with a share of the disk takes a part of whatever is added.
-fn enough(plan: &Plan, host: &Host, needed: Size) -> Size {
+fn sufficient_disk(plan: &Plan, host: &Host, needed: Size) -> Size {
     let members = plan.members().filter(|(_, one)| one.host == host.name);
     let shares = members.map(|(group, _)| group.internal.disk_percent);
     let shares = Vec::from_iter(shares.filter(|percent| *percent > 0));
     let percent: u64 = shares.iter().sum();
-    let exact = match percent < USABLE {
+    let exact = match percent < USABLE_PERCENT {
         true => {
             // Each share has been rounded down to whole GiB.
             let needed = needed.saturating_add(Size::gib(shares.len() as u64));
-            let fixed = needed.saturating_sub(part(host.disk, percent, 100));
-            part(fixed, 100, USABLE - percent)
+            let fixed = needed.saturating_sub(fraction_of(host.disk, percent, 100));
+            fraction_of(fixed, 100, USABLE_PERCENT - percent)
         }
-        false => part(needed, 100, USABLE),
+        false => fraction_of(needed, 100, USABLE_PERCENT),
     };
     Size::gib(exact.bytes() / (1 << 30) + 1)
 }
 
 /// The fraction `parts / of` of a size, rounded down.
-fn part(size: Size, parts: u64, of: u64) -> Size {
+fn fraction_of(size: Size, parts: u64, of: u64) -> Size {
     let bytes = u128::from(size.bytes()) * u128::from(parts) / u128::from(of);
     Size::of_bytes(u64::try_from(bytes).unwrap_or(u64::MAX))
 }
@@ -134,7 +138,7 @@ mod tests {
         let mut cluster = cluster();
         cluster.add(Etcd::new("etcd").on(NODES));
         let mut plan = plan(&cluster, "local");
-        plan.journal = None;
+        plan.journal_size = None;
         plan.workloads[0].volumes[0].size = Size::gib(10);
         let hosts = plan.inventory.hosts().iter().map(|host| Host {
             disk,
@@ -148,7 +152,7 @@ mod tests {
         check(&plan)
     }
 
-    fn found(disk: Size) -> Vec<&'static str> {
+    fn findings_for(disk: Size) -> Vec<&'static str> {
         let findings = report(disk).into_iter();
         let codes = findings.map(|finding| finding.code.unwrap().as_str());
         codes.collect()
@@ -161,7 +165,7 @@ mod tests {
             // `node-1 needs 12GiB more disk space`
             let missing = first.title.split(' ').nth(2).unwrap();
             let larger = disk.saturating_add(missing.parse().unwrap());
-            assert!(found(larger).is_empty(), "{disk}: {}", first.title);
+            assert!(findings_for(larger).is_empty(), "{disk}: {}", first.title);
         }
     }
 
@@ -169,13 +173,13 @@ mod tests {
     fn a_disk_is_full_at_85_of_100_parts() {
         // 10 GiB and 250 MB are 85 parts of this, rounded up to a byte that is one of 85.
         let enough = (Size::gib(10).bytes() + 250_000_000) * 100 / 85 + 1;
-        assert!(found(Size::of_bytes(enough)).is_empty());
-        assert_eq!(found(Size::of_bytes(enough - 2)), ["L0510"; 3]);
+        assert!(findings_for(Size::of_bytes(enough)).is_empty());
+        assert_eq!(findings_for(Size::of_bytes(enough - 2)), ["L0510"; 3]);
     }
 
     #[test]
     fn no_size_overflows() {
-        assert!(found(Size::of_bytes(u64::MAX)).is_empty());
-        assert_eq!(found(Size::of_bytes(0)), ["L0510"; 3]);
+        assert!(findings_for(Size::of_bytes(u64::MAX)).is_empty());
+        assert_eq!(findings_for(Size::of_bytes(0)), ["L0510"; 3]);
     }
 }

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::check::plan::{by_name, origin};
-use crate::check::shared;
-use crate::component::{Check, Rule, at_each, ticked};
+use crate::check::group_by_shared_key;
+use crate::check::plan::{origin, workloads_by_name};
+use crate::component::{Check, Rule, backticked, label_origins};
 use crate::literal::{HostName, Name};
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::plan::{Flow, Member, Plan, Workload};
 use crate::report::{Diagnostic, Report};
 
-pub(super) const MEMBERS: Rule = Rule {
+pub(super) const MEMBERS_RULE: Rule = Rule {
     code: "L1001",
     ensures: "Ensure names in a plan are unique, members have their host's address, and each port of an address has one listener.",
     explain: r"The description is checked for this as well (L0101, L0106, L0301). The plan is checked again, because the files are
@@ -23,7 +23,7 @@ This is a mistake in the code that lowers a component. It has to take its member
     check: Check::Planned(check_members),
 };
 
-pub(super) const FLOWS: Rule = Rule {
+pub(super) const FLOWS_RULE: Rule = Rule {
     code: "L1004",
     ensures: "Ensure every flow connects existing members, ends at an existing port, and uses a network that both sides are on.",
     explain: r"A flow says that members of one workload open connections to a port of another. Firewalls, access lists and
@@ -34,50 +34,51 @@ answer.
 Give the host an address on that network in `spec/*.toml`, or place the component on hosts that have one. A flow without
 a source or destination is a mistake in a component's code: its declaration and its lowered workloads differ.",
     source: "the meaning of a plan: a connection without a flow does not exist",
-    check: Check::Planned(flows),
+    check: Check::Planned(check_flows),
 };
 
 fn check_members(plan: &Plan, report: &mut Report) {
     let workloads = plan.workloads.iter();
-    for (name, all) in shared(workloads.map(|workload| (&workload.name, workload))) {
-        let mut finding = MEMBERS.error(format!("{} workloads have the name `{name}`", all.len()));
+    for (name, all) in group_by_shared_key(workloads.map(|workload| (&workload.name, workload))) {
+        let mut finding =
+            MEMBERS_RULE.error(format!("{} workloads have the name `{name}`", all.len()));
         for workload in all {
             finding = finding.primary(origin(workload), format!("one of `{}`", workload.component));
         }
         report.push(finding);
     }
     let members = plan.members();
-    report.extend(members.filter_map(|(_, member)| displaced(plan, member)));
+    report.extend(members.filter_map(|(_, member)| wrong_address_finding(plan, member)));
     let members = plan.members();
     let members = members.map(|(workload, member)| (&member.name, (workload, member)));
-    for (name, all) in shared(members) {
-        let finding = MEMBERS.error(format!("{} members have the name `{name}`", all.len()));
+    for (name, all) in group_by_shared_key(members) {
+        let finding = MEMBERS_RULE.error(format!("{} members have the name `{name}`", all.len()));
         let places = all.into_iter().map(|(workload, member)| {
             let text = format!("one of `{}`, on {}", workload.name, member.host);
             (&member.origin, text)
         });
-        report.push(at_each(finding, places));
+        report.push(label_origins(finding, places));
     }
     // Where members have their own addresses, only programs of the host itself listen at its address.
     let members = plan.members().map(|(_, member)| member);
-    let members = members.filter(|member| plan.shares_addresses || member.of_host);
+    let members = members.filter(|member| plan.shares_addresses || member.is_host_bound);
     let ports = members.flat_map(|member| {
         let ports = member.ports.iter();
         ports.map(move |port| ((member.address, port.port), (member, port)))
     });
-    for ((address, port), all) in shared(ports) {
-        let finding = MEMBERS.error(format!("{address}:{port} has {} listeners", all.len()));
+    for ((address, port), all) in group_by_shared_key(ports) {
+        let finding = MEMBERS_RULE.error(format!("{address}:{port} has {} listeners", all.len()));
         let places = all.into_iter().map(|(member, port)| {
             let text = format!("`{}` of `{}`", port.name, member.name);
             (&port.origin, text)
         });
         let help = "set another port on one of them, or place it on another host";
-        report.push(at_each(finding, places).help(help));
+        report.push(label_origins(finding, places).help(help));
     }
 }
 
 /// The finding about a member whose address is not that of its host.
-fn displaced(plan: &Plan, member: &Member) -> Option<Diagnostic> {
+fn wrong_address_finding(plan: &Plan, member: &Member) -> Option<Diagnostic> {
     let (host, network) = (&member.host, &member.network);
     let why = match plan.inventory.host_named(host) {
         None => format!("{host} is not a host of the inventory"),
@@ -91,48 +92,52 @@ fn displaced(plan: &Plan, member: &Member) -> Option<Diagnostic> {
         },
     };
     let title = format!("`{}` cannot listen on {}", member.name, member.address);
-    Some(MEMBERS.error(title).primary(member.origin.clone(), why))
+    Some(
+        MEMBERS_RULE
+            .error(title)
+            .primary(member.origin.clone(), why),
+    )
 }
 
-fn flows(plan: &Plan, report: &mut Report) {
-    let workloads = by_name(plan);
+fn check_flows(plan: &Plan, report: &mut Report) {
+    let workloads = workloads_by_name(plan);
     for flow in &plan.flows {
         let (placed, missing) = match (workloads.get(&flow.from), workloads.get(&flow.to)) {
             (Some(from), Some(to)) => {
-                flow_between(plan, flow, from, to, report);
+                check_flow(plan, flow, from, to, report);
                 continue;
             }
             (Some(from), None) => (from, &flow.to),
             (None, Some(to)) => (to, &flow.from),
             (None, None) => {
-                report.push(unreached(flow, ": neither is in the plan"));
+                report.push(unreachable_finding(flow, ": neither is in the plan"));
                 continue;
             }
         };
         report.push(
-            unreached(flow, "")
+            unreachable_finding(flow, "")
                 .primary(origin(placed), format!("`{}` is placed here", placed.name))
                 .note(format!("the plan has no workload `{missing}`")),
         );
     }
 }
 
-fn unreached(flow: &Flow, why: &str) -> Diagnostic {
+fn unreachable_finding(flow: &Flow, why: &str) -> Diagnostic {
     let Flow { from, to, port, .. } = flow;
-    FLOWS.error(format!("`{from}` cannot reach `{port}` of `{to}`{why}"))
+    FLOWS_RULE.error(format!("`{from}` cannot reach `{port}` of `{to}`{why}"))
 }
 
-fn flow_between(plan: &Plan, flow: &Flow, from: &Workload, to: &Workload, report: &mut Report) {
+fn check_flow(plan: &Plan, flow: &Flow, from: &Workload, to: &Workload, report: &mut Report) {
     let port = &flow.port;
-    let deaf: Vec<&Member> = to
+    let not_listening: Vec<&Member> = to
         .members
         .iter()
         .filter(|member| member.port(port).is_none())
         .collect();
-    if let Some(first) = deaf.first() {
-        let names = ticked(deaf.iter().map(|member| &member.name));
+    if let Some(first) = not_listening.first() {
+        let names = backticked(not_listening.iter().map(|member| &member.name));
         let text = format!("no port `{port}` on {names}");
-        report.push(unreached(flow, "").primary(first.origin.clone(), text));
+        report.push(unreachable_finding(flow, "").primary(first.origin.clone(), text));
     }
     // Members on the same host connect without a network.
     let networks: BTreeSet<&Name> = match flow.same_host_only {
@@ -146,15 +151,15 @@ fn flow_between(plan: &Plan, flow: &Flow, from: &Workload, to: &Workload, report
             let host = plan.inventory.host_named(host);
             host.is_some_and(|host| host.address_on(network).is_none())
         });
-        let without = listed(without);
+        let without = format_list(without);
         if without.is_empty() {
             continue;
         }
         let (from_name, to_name) = (&from.name, &to.name);
-        let here = format!("`{from_name}` is on {without}, without an address on {network}");
+        let label_text = format!("`{from_name}` is on {without}, without an address on {network}");
         report.push(
-            unreached(flow, "")
-                .primary(origin(from), here)
+            unreachable_finding(flow, "")
+                .primary(origin(from), label_text)
                 .secondary(origin(to), format!("`{to_name}` listens on {network}"))
                 .help(format!(
                     "give {without} an address on {network}, or place `{from_name}` elsewhere"

@@ -5,7 +5,7 @@ use crate::component::{Check, Rule};
 use crate::plan::{MAX_OPEN_FILES, Plan};
 use crate::report::Report;
 
-pub(super) const FILES: Rule = Rule {
+pub(super) const OPEN_FILES_RULE: Rule = Rule {
     code: "L0513",
     ensures: "Ensure no member needs more open files than a kernel allows one program.",
     explain: r"Every connection is an open file, so the limit of a member (`nofile`) is computed from the number of
@@ -16,16 +16,16 @@ setting rlimits`).
 Let one member accept fewer connections, and place more members: a program that serves a million clients at a time runs
 out of CPU and memory before it runs out of files.",
     source: "Linux, Documentation/admin-guide/sysctl/fs.rst: nr_open; getrlimit(2), RLIMIT_NOFILE",
-    check: Check::Planned(files),
+    check: Check::Planned(check_open_files),
 };
 
-fn files(plan: &Plan, report: &mut Report) {
+fn check_open_files(plan: &Plan, report: &mut Report) {
     let max = format!("a kernel allows a program at most {MAX_OPEN_FILES}");
     for workload in &plan.workloads {
         let (name, wanted) = (&workload.name, workload.resources.open_files);
         if wanted > MAX_OPEN_FILES {
             report.push(
-                FILES
+                OPEN_FILES_RULE
                     .error(format!("`{name}` needs too many open files ({wanted})"))
                     .primary(origin(workload), max.clone())
                     .help("let one member accept fewer connections, and place more members"),
@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     /// What takes connections, each of so many where that can be said.
-    fn busy(connections: u32) -> Cluster {
+    fn cluster_with_connections(connections: u32) -> Cluster {
         let mut cluster = cluster();
         let etcd = cluster.add(Etcd::new("etcd").on(NODES));
         let pg = cluster.add(
@@ -111,7 +111,7 @@ mod tests {
     #[test]
     fn limits_follow_from_the_connections_of_the_configuration() {
         for connections in [100, 980, 100_000] {
-            let plan = plan(&busy(connections), "hosts");
+            let plan = plan(&cluster_with_connections(connections), "hosts");
             let sum = |workload, keys: &[&str]| -> u32 {
                 keys.iter()
                     .map(|key| sum_setting(&plan, workload, key))
@@ -142,7 +142,7 @@ mod tests {
     #[test]
     fn more_than_a_kernel_gives_is_refused_and_overflows_nowhere() {
         for connections in [1_000_000, u32::MAX - 1000, u32::MAX] {
-            let found = codes(&busy(connections));
+            let found = codes(&cluster_with_connections(connections));
             // So many connections need more memory than the hosts have, too.
             let expected = ["error L0513", "error L0501", "warning L0515"];
             let are_expected = found.iter().all(|code| expected.contains(&code.as_str()));

@@ -3,16 +3,16 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::check::plan::{broken, by_name, origin};
-use crate::component::{Check, Part, Rule, did_you_mean, ticked};
+use crate::check::plan::{origin, workload_error, workloads_by_name};
+use crate::component::{Check, Part, Rule, backticked, did_you_mean};
 use crate::literal::{Name, SecretName};
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::plan::{
-    Kind, Member, Plan, Symbol, SymbolSubject, Text, Workload, missing, tree_placeholders,
+    Kind, Member, Plan, Symbol, SymbolSubject, Text, Workload, missing_from, tree_placeholders,
 };
 use crate::report::{Diagnostic, Report};
 
-pub(super) const SECRETS: Rule = Rule {
+pub(super) const SECRETS_RULE: Rule = Rule {
     code: "L0406",
     ensures: "Ensure every secret that is used is declared, and warn of secrets that are not used.",
     explain: r"`cargo xtask secrets` creates a value for each declared secret. A secret that is used but not declared has no value,
@@ -21,10 +21,10 @@ no purpose, and usually means that the setting that should use it is missing.
 
 Declare the secret, on its component or with `cluster.secret(…)`, or remove the declaration.",
     source: "the meaning of a secret in a plan",
-    check: Check::Planned(secrets),
+    check: Check::Planned(check_secrets),
 };
 
-pub(super) const SYMBOLS: Rule = Rule {
+pub(super) const SYMBOLS_RULE: Rule = Rule {
     code: "L1002",
     ensures: "Ensure every placeholder in a text can be filled for every member, and secrets are in environment variables only.",
     explain: r"A text may have placeholders that only a target can fill: the member's own address, one of its ports, the
@@ -37,10 +37,10 @@ IP address is used, and read secrets from environment variables.
 
 Likewise, `lower_details` can name only workloads and Linux capabilities that exist.",
     source: "the meaning of a plan: a secret appears in variables only",
-    check: Check::Planned(symbols),
+    check: Check::Planned(check_symbols),
 };
 
-pub(super) const ORDER: Rule = Rule {
+pub(super) const TASK_ORDER_RULE: Rule = Rule {
     code: "L1003",
     ensures: "Ensure every task depends on workloads that exist, and no two tasks wait for each other.",
     explain: r"A task, such as one that creates streams, names the workloads that it works on. If one of them does not
@@ -48,10 +48,10 @@ exist, the task never starts. If tasks depend on each other in a cycle, none of 
 
 This is a mistake in the code of a component: compare the names in `Kind::Task`.",
     source: "the meaning of a plan: nothing waits for a service, and a task runs to its end",
-    check: Check::Planned(order),
+    check: Check::Planned(check_task_order),
 };
 
-fn secrets(plan: &Plan, report: &mut Report) {
+fn check_secrets(plan: &Plan, report: &mut Report) {
     let declared: BTreeSet<&SecretName> = plan.secrets.iter().map(|secret| &secret.name).collect();
     let mut used: BTreeSet<SecretName> = BTreeSet::new();
     for workload in &plan.workloads {
@@ -61,7 +61,7 @@ fn secrets(plan: &Plan, report: &mut Report) {
                 let mut settings = plan.settings.get(&workload.component).into_iter().flatten();
                 let set = settings.find(|set| set.value.contains(&mention));
                 // Equal findings are shown once, so services that share the variable get one.
-                let (place, here) = match set {
+                let (place, label_text) = match set {
                     Some(set) => (set.origin.clone(), "this refers to it".to_owned()),
                     None => (
                         origin(workload),
@@ -71,9 +71,9 @@ fn secrets(plan: &Plan, report: &mut Report) {
                 let known = declared.iter().map(|known| known.as_str());
                 let declare = format!("declare it: `cluster.secret(\"{name}\")`");
                 report.push(
-                    SECRETS
+                    SECRETS_RULE
                         .error(format!("secret `{name}` is used but not declared"))
-                        .primary(place, here)
+                        .primary(place, label_text)
                         .help(did_you_mean(name.as_str(), known, declare)),
                 );
             }
@@ -88,7 +88,7 @@ fn secrets(plan: &Plan, report: &mut Report) {
                     let title = format!(
                         "secret `{name}` is passed to clients of `{component}` but not declared"
                     );
-                    report.push(at_component(plan, component, SECRETS.error(title)));
+                    report.push(label_component(plan, component, SECRETS_RULE.error(title)));
                 }
                 used.insert(name.clone());
             }
@@ -101,7 +101,7 @@ fn secrets(plan: &Plan, report: &mut Report) {
         .iter()
         .filter(|item| !used.contains(&item.name))
     {
-        let mut logins = plan.logins.iter();
+        let mut logins = plan.registry_logins.iter();
         if let Some(login) = logins.find(|login| login.password == secret.name) {
             let images = plan.workloads.iter().map(|item| item.image.location().0);
             let registries: BTreeSet<&str> = images.collect();
@@ -111,21 +111,21 @@ fn secrets(plan: &Plan, report: &mut Report) {
                 ),
                 false => format!(
                     "remove it, or write a registry that images come from: {}",
-                    crate::localization::listed(&registries)
+                    crate::localization::format_list(&registries)
                 ),
             };
             report.push(
-                SECRETS
+                SECRETS_RULE
                     .warning(format!("the login to {login} is not used"))
                     .primary(secret.origin.clone(), "the login")
                     .help(help),
             );
         } else {
-            let here = format!("declared by `{}`", secret.owner);
+            let label_text = format!("declared by `{}`", secret.owner);
             report.push(
-                SECRETS
+                SECRETS_RULE
                     .warning(format!("secret `{}` is not used", secret.name))
-                    .primary(secret.origin.clone(), here)
+                    .primary(secret.origin.clone(), label_text)
                     .help("remove the declaration, or use the secret"),
             );
         }
@@ -139,10 +139,10 @@ struct KnownNames<'p> {
     members: OnceCell<BTreeMap<&'p Name, (&'p Workload, &'p Member)>>,
 }
 
-fn symbols(plan: &Plan, report: &mut Report) {
+fn check_symbols(plan: &Plan, report: &mut Report) {
     let known = KnownNames {
         plan,
-        workloads: by_name(plan),
+        workloads: workloads_by_name(plan),
         members: OnceCell::new(),
     };
     for workload in &plan.workloads {
@@ -157,7 +157,7 @@ fn symbols(plan: &Plan, report: &mut Report) {
             .chain(BTreeSet::from_iter(
                 with_secrets.flat_map(Text::placeholders),
             ))
-            .filter_map(|symbol| known.unfilled(workload, symbol))
+            .filter_map(|symbol| known.placeholder_error(workload, symbol))
             .collect();
         why.extend(open.iter().filter_map(|symbol| match symbol.subject() {
             SymbolSubject::Secret(name, _) => {
@@ -172,7 +172,7 @@ fn symbols(plan: &Plan, report: &mut Report) {
         }
         for why in why {
             let title = format!("`{}`: {why}", workload.name);
-            report.push(broken(&SYMBOLS, workload, title));
+            report.push(workload_error(&SYMBOLS_RULE, workload, title));
         }
     }
     for contract in &plan.client_access {
@@ -180,20 +180,20 @@ fn symbols(plan: &Plan, report: &mut Report) {
         for symbol in tree_placeholders(&contract.entry) {
             let why = match symbol.subject() {
                 SymbolSubject::Secret(..) => None,
-                SymbolSubject::Named(member, port) => known.outside(member, port),
+                SymbolSubject::Named(member, port) => known.member_port_error(member, port),
                 SymbolSubject::Current => {
                     Some("they have no name, address or port of their own".to_owned())
                 }
             };
             if let Some(why) = why {
                 let title = format!("clients of `{component}` cannot get its address: {why}");
-                report.push(at_component(plan, component, SYMBOLS.error(title)));
+                report.push(label_component(plan, component, SYMBOLS_RULE.error(title)));
             }
         }
     }
 }
 
-fn at_component(plan: &Plan, component: &Name, finding: Diagnostic) -> Diagnostic {
+fn label_component(plan: &Plan, component: &Name, finding: Diagnostic) -> Diagnostic {
     let mut workloads = plan.workloads.iter();
     match workloads.find(|workload| &workload.component == component) {
         Some(workload) => finding.primary(origin(workload), format!("a part of `{component}`")),
@@ -221,7 +221,7 @@ impl<'p> KnownNames<'p> {
     }
 
     /// The reason why a placeholder in a text of a workload cannot be filled for all of its members.
-    fn unfilled(&self, workload: &Workload, symbol: &Symbol) -> Option<String> {
+    fn placeholder_error(&self, workload: &Workload, symbol: &Symbol) -> Option<String> {
         match symbol {
             Symbol::OwnName
             | Symbol::OwnIndex
@@ -243,7 +243,7 @@ impl<'p> KnownNames<'p> {
             | Symbol::EachBeside(other, port) => self.colocated_error(workload, other, port),
             Symbol::Lasting(member, port) => self.stable_address_error(member, port),
             Symbol::Outside(member, port) | Symbol::Inside(member, port) => {
-                self.outside(member, port)
+                self.member_port_error(member, port)
             }
         }
     }
@@ -252,18 +252,25 @@ impl<'p> KnownNames<'p> {
         let Some(other) = self.workloads.get(other) else {
             return Some(format!("workload `{other}` does not exist"));
         };
-        let groups = self.plan.fallback_proxies.with(&other.name, port);
+        let groups = self
+            .plan
+            .fallback_proxies
+            .group_and_fallbacks(&other.name, port);
         let groups = groups.filter_map(|group| self.workloads.get(group));
         let serving = groups.flat_map(|group| &group.members);
         let serving = serving.filter(|member| member.port(port).is_some());
         let hosts = workload.members.iter().map(|member| &member.host);
-        let alone = listed(missing(hosts, serving.map(|member| &member.host)));
-        (!alone.is_empty())
-            .then(|| format!("port `{port}` of `{}` is missing on {alone}", other.name))
+        let unserved_hosts = format_list(missing_from(hosts, serving.map(|member| &member.host)));
+        (!unserved_hosts.is_empty()).then(|| {
+            format!(
+                "port `{port}` of `{}` is missing on {unserved_hosts}",
+                other.name
+            )
+        })
     }
 
     fn stable_address_error(&self, member: &Name, port: &str) -> Option<String> {
-        self.outside(member, port).or_else(|| {
+        self.member_port_error(member, port).or_else(|| {
             let (owner, _) = self.member(member)?;
             (!owner.stable_address).then(|| {
                 format!("it stores the address of `{member}`, which does not request a stable one")
@@ -271,7 +278,7 @@ impl<'p> KnownNames<'p> {
         })
     }
 
-    fn outside(&self, member: &Name, port: &str) -> Option<String> {
+    fn member_port_error(&self, member: &Name, port: &str) -> Option<String> {
         match self.member(member) {
             None => Some(format!("member `{member}` does not exist")),
             Some((_, found)) if found.port(port).is_none() => {
@@ -282,8 +289,8 @@ impl<'p> KnownNames<'p> {
     }
 }
 
-fn order(plan: &Plan, report: &mut Report) {
-    let workloads = by_name(plan);
+fn check_task_order(plan: &Plan, report: &mut Report) {
+    let workloads = workloads_by_name(plan);
     let mut waits: BTreeMap<&Name, BTreeSet<&Name>> = BTreeMap::new();
     for workload in &plan.workloads {
         let Kind::Task { after } = &workload.kind else {
@@ -296,7 +303,7 @@ fn order(plan: &Plan, report: &mut Report) {
                         "`{}` depends on `{name}`, which does not exist",
                         workload.name
                     );
-                    report.push(broken(&ORDER, workload, title));
+                    report.push(workload_error(&TASK_ORDER_RULE, workload, title));
                 }
                 Some(Kind::Task { .. }) => {
                     waits.entry(&workload.name).or_default().insert(name);
@@ -308,18 +315,19 @@ fn order(plan: &Plan, report: &mut Report) {
     }
     // Tasks that do not wait for any remaining task are not part of a circle.
     loop {
-        let left: BTreeSet<&Name> = waits.keys().copied().collect();
-        waits.retain(|_, others| others.iter().any(|other| left.contains(other)));
-        if waits.len() == left.len() {
+        let remaining: BTreeSet<&Name> = waits.keys().copied().collect();
+        waits.retain(|_, others| others.iter().any(|other| remaining.contains(other)));
+        if waits.len() == remaining.len() {
             break;
         }
     }
     if waits.is_empty() {
         return;
     }
-    let mut finding = ORDER.error(format!("{} can never start", ticked(waits.keys())));
+    let mut finding =
+        TASK_ORDER_RULE.error(format!("{} can never start", backticked(waits.keys())));
     for (name, others) in &waits {
-        let text = format!("`{name}` depends on {}", ticked(others));
+        let text = format!("`{name}` depends on {}", backticked(others));
         finding = finding.primary(origin(workloads[*name]), text);
     }
     report.push(finding);

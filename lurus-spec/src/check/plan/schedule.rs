@@ -1,11 +1,11 @@
 //! Checks that a scheduled task runs on every day that its schedule names.
 
 use crate::check::plan::origin;
-use crate::component::{Check, Rule, at_each};
+use crate::component::{Check, Rule, label_origins};
 use crate::plan::{Kind, Plan};
 use crate::report::{Origin, Report};
 
-pub(super) const EVERY_DAY: Rule = Rule {
+pub(super) const DST_GAP_RULE: Rule = Rule {
     code: "L1011",
     ensures: "Warn of a scheduled time that daylight saving time skips.",
     explain: r#"In most time zones of Europe and America, the clocks go forward on one night of the year. In Berlin, 02:00
@@ -16,16 +16,16 @@ twice, and Kubernetes runs the task twice.
 Write a time outside these hours, such as `04:30 Europe/Berlin`, or a time in UTC, which has every hour on every day:
 `01:30`."#,
     source: "observed with `systemd-analyze calendar` of systemd 252; the tests of github.com/robfig/cron, which Kubernetes uses",
-    check: Check::Planned(every_day),
+    check: Check::Planned(check_dst_gap),
 };
 
-fn every_day(plan: &Plan, report: &mut Report) {
+fn check_dst_gap(plan: &Plan, report: &mut Report) {
     for workload in &plan.workloads {
         let Kind::Scheduled(runs) = &workload.kind else {
             continue;
         };
         let schedule = &runs.schedule;
-        let Some(gap) = schedule.gap() else {
+        let Some(gap) = schedule.missed_run_gap() else {
             continue;
         };
         let component = &workload.component;
@@ -42,7 +42,7 @@ fn every_day(plan: &Plan, report: &mut Report) {
         let places = places.iter().map(|place| (place, label.clone()));
         let hours = gap.as_secs() / 3600;
         report.push(
-            at_each(EVERY_DAY.warning(title), places)
+            label_origins(DST_GAP_RULE.warning(title), places)
                 .note(format!(
                     "daylight saving time skips that time once a year in {}, so two runs are {hours} hours apart",
                     schedule.zone()

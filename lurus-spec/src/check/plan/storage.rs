@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::check::plan::{broken, origin};
-use crate::check::shared;
+use crate::check::group_by_shared_key;
+use crate::check::plan::{origin, workload_error};
 use crate::component::pushed_images::has_pushed_images;
-use crate::component::{Check, Rule, at_each};
+use crate::component::{Check, Rule, label_origins};
 use crate::literal::AbsPath;
 use crate::plan::{Plan, Workload};
 use crate::report::Report;
 
-pub(super) const MOUNTS: Rule = Rule {
+pub(super) const MOUNTS_RULE: Rule = Rule {
     code: "L1005",
     ensures: "Ensure every volume has one writer, and no mount hides another.",
     explain: r"Two programs that write to one data directory destroy it, because each assumes that it is alone. The name
@@ -25,10 +25,10 @@ A directory is mounted either as a whole, or file by file. A container keeps a s
 
 This is a mistake in the code of a component, or an unlucky choice of two names: rename one component.",
     source: "the meaning of a volume in a plan; OCI runtime specification, mounts",
-    check: Check::Planned(mounts),
+    check: Check::Planned(check_mounts),
 };
 
-pub(super) const STOP: Rule = Rule {
+pub(super) const GRACE_PERIOD_RULE: Rule = Rule {
     code: "L0604",
     ensures: "Ensure a program's grace period is longer than its slowest clean shutdown.",
     explain: r"A program that is stopped gets a signal and a grace period; then it is killed. On shutdown, a NATS server
@@ -38,10 +38,10 @@ crash: clients see errors, and the next start needs crash recovery.
 
 A component of your own sets both times in `Stop`: raise `grace`, or shorten the setting that lets the program take so long.",
     source: "Docker's stop timeout: SIGKILL follows it; nats-server, lame duck mode; PostgreSQL, shutdown checkpoint",
-    check: Check::Planned(stops_in_time),
+    check: Check::Planned(check_grace_period),
 };
 
-pub(super) const PUSHED: Rule = Rule {
+pub(super) const PUSHED_IMAGES_RULE: Rule = Rule {
     code: "L0807",
     ensures: "Ensure no rollout builds an image, once a team pushes its built images.",
     explain: r"`cargo xtask images --push` pins each image under a name with a hash of its Dockerfile, such as `built-1f0c9a2e`.
@@ -50,10 +50,10 @@ would build the image.
 
 Push again. To let rollouts build all images, delete the `built-` lines of `spec/images.toml`.",
     source: "OCI image specification: a digest identifies content",
-    check: Check::Planned(pushed),
+    check: Check::Planned(check_pushed_images),
 };
 
-pub(super) const BUILDS: Rule = Rule {
+pub(super) const BUILDS_RULE: Rule = Rule {
     code: "L1008",
     ensures: "Ensure an image is built from one Dockerfile, by every workload that runs it.",
     explain: r"An image that no registry offers is built from a Dockerfile. Two Dockerfiles for the same image name would
@@ -62,14 +62,14 @@ for it in a registry that does not have it.
 
 Give the second image its own name, or give the workload the same Dockerfile.",
     source: "OCI image specification: a name refers to one image at a time",
-    check: Check::Planned(builds),
+    check: Check::Planned(check_builds),
 };
 
-fn mounts(plan: &Plan, report: &mut Report) {
+fn check_mounts(plan: &Plan, report: &mut Report) {
     for workload in &plan.workloads {
         for why in shadowed_mounts(workload) {
             let title = format!("`{}` has conflicting mounts: {why}", workload.name);
-            report.push(broken(&MOUNTS, workload, title));
+            report.push(workload_error(&MOUNTS_RULE, workload, title));
         }
     }
     for (workload, member) in plan.members() {
@@ -80,20 +80,20 @@ fn mounts(plan: &Plan, report: &mut Report) {
                 "`{}` shares volume `{}` of `{}`, which is not on {}",
                 member.name, shared.name, shared.group, member.host
             );
-            report.push(broken(&MOUNTS, workload, title));
+            report.push(workload_error(&MOUNTS_RULE, workload, title));
         }
     }
     let writers = plan.members().flat_map(|(workload, member)| {
         let volumes = workload.volumes_of(member).iter();
         volumes.map(move |volume| (Workload::volume(member, volume), (workload, member)))
     });
-    for (volume, writers) in shared(writers) {
-        let finding = MOUNTS.error(format!("volume `{volume}` has {} writers", writers.len()));
+    for (volume, writers) in group_by_shared_key(writers) {
+        let finding = MOUNTS_RULE.error(format!("volume `{volume}` has {} writers", writers.len()));
         let places = writers.into_iter().map(|(workload, member)| {
             let text = format!("`{}`, of `{}`", member.name, workload.component);
             (&member.origin, text)
         });
-        report.push(at_each(finding, places).help("give one of the components another name"));
+        report.push(label_origins(finding, places).help("give one of the components another name"));
     }
 }
 
@@ -106,7 +106,10 @@ fn shadowed_mounts(workload: &Workload) -> BTreeSet<String> {
     let shared = shared.filter_map(|declaration| {
         (declaration.group != workload.name).then_some(&declaration.mount)
     });
-    let provided = workload.provided.iter().map(|provided| &provided.mount);
+    let provided = workload
+        .provided_files
+        .iter()
+        .map(|provided| &provided.mount);
     // Nothing can or should be mounted inside these, but other mounts can be inside a directory in memory.
     let closed: Vec<&AbsPath> = config
         .chain(volumes)
@@ -143,12 +146,12 @@ fn shadowed_mounts(workload: &Workload) -> BTreeSet<String> {
     why
 }
 
-fn stops_in_time(plan: &Plan, report: &mut Report) {
+fn check_grace_period(plan: &Plan, report: &mut Report) {
     for workload in &plan.workloads {
         let (grace, needed) = (workload.stop.grace, workload.stop.needed);
         if let (true, Some(member)) = (grace <= needed, workload.members.first()) {
             report.push(
-                STOP.error(format!("`{}` is killed before it can stop", workload.name),
+                GRACE_PERIOD_RULE.error(format!("`{}` is killed before it can stop", workload.name),
                 )
                 .primary(
                     member.origin.clone(),
@@ -160,15 +163,15 @@ fn stops_in_time(plan: &Plan, report: &mut Report) {
     }
 }
 
-fn pushed(plan: &Plan, report: &mut Report) {
+fn check_pushed_images(plan: &Plan, report: &mut Report) {
     if !has_pushed_images(&plan.inventory) {
         return;
     }
     let mut reported = BTreeSet::new();
     for workload in &plan.workloads {
-        if workload.to_build().is_some() && reported.insert(&workload.image) {
+        if workload.required_build().is_some() && reported.insert(&workload.image) {
             report.push(
-                PUSHED
+                PUSHED_IMAGES_RULE
                     .warning(format!(
                         "the image of `{}` has not been pushed",
                         workload.component
@@ -180,9 +183,11 @@ fn pushed(plan: &Plan, report: &mut Report) {
     }
 }
 
-fn builds(plan: &Plan, report: &mut Report) {
+fn check_builds(plan: &Plan, report: &mut Report) {
     let workloads = plan.workloads.iter();
-    for (image, workloads) in shared(workloads.map(|workload| (&workload.image, workload))) {
+    for (image, workloads) in
+        group_by_shared_key(workloads.map(|workload| (&workload.image, workload)))
+    {
         let builds = workloads.iter().map(|workload| workload.build.as_ref());
         let recipes: BTreeSet<Option<&String>> = builds
             .map(|build| build.map(|build| &build.dockerfile))
@@ -191,7 +196,8 @@ fn builds(plan: &Plan, report: &mut Report) {
         if sources < 2 {
             continue;
         }
-        let mut finding = BUILDS.error(format!("image {image} has {sources} different sources"));
+        let mut finding =
+            BUILDS_RULE.error(format!("image {image} has {sources} different sources"));
         for workload in workloads {
             let how = match &workload.build {
                 Some(_) => "builds it",

@@ -1,11 +1,11 @@
 //! Checks that the texts of a plan reach the programs that read them unchanged.
 
-use crate::check::plan::broken;
+use crate::check::plan::workload_error;
 use crate::component::{Check, Rule};
 use crate::plan::{Piece, Plan, Text};
 use crate::report::Report;
 
-pub(super) const CARRIED: Rule = Rule {
+pub(super) const CONTROL_CHARACTERS_RULE: Rule = Rule {
     code: "L1009",
     ensures: "Ensure commands and environment variables contain no control characters.",
     explain: r"Environment variables and arguments end at a NUL byte, so a text that contains one arrives truncated. Other
@@ -14,16 +14,16 @@ refused, not changed. Only a variable may have line feeds and tabs.
 
 Remove the character. Put a script of several lines into a file, and run that.",
     source: "POSIX, execve(): arguments and environment; YAML 1.2 section 5.1 (character set)",
-    check: Check::Planned(carried),
+    check: Check::Planned(check_control_characters),
 };
 
-fn carried(plan: &Plan, report: &mut Report) {
+fn check_control_characters(plan: &Plan, report: &mut Report) {
     for workload in &plan.workloads {
         let mut check = |place: String, text: &Text, allowed: &str| {
             if let Some(bad) = control_character(text, allowed) {
                 let (name, bad) = (&workload.name, bad.escape_default());
                 let title = format!("{place} of `{name}` contains the control character `{bad}`");
-                let finding = broken(&CARRIED, workload, title);
+                let finding = workload_error(&CONTROL_CHARACTERS_RULE, workload, title);
                 report.push(finding.help("remove it, or write the text into a file"));
             }
         };

@@ -1,12 +1,12 @@
 //! Checks that the description accepts the settings that its targets do not support.
 
-use crate::component::{Check, Rule, at_each};
-use crate::localization::listed;
+use crate::component::{Check, Rule, label_origins};
+use crate::localization::format_list;
 use crate::model::{Omitted, missing_effect};
 use crate::plan::{Plan, Unsupported};
 use crate::report::Report;
 
-pub(super) const UNMET: Rule = Rule {
+pub(super) const UNSUPPORTED_SETTING_RULE: Rule = Rule {
     code: "L0920",
     ensures: "Ensure every setting takes effect on at least one target, or the description accepts that it does not.",
     explain: r#"One description is generated for several targets, and not every target supports every setting: local
@@ -28,10 +28,10 @@ a component whose settings are lost because the platform does its job in its own
 The runbook lists the settings that each target does not support. `cargo xtask options` shows for each option on which
 targets it has no effect."#,
     source: "each target's own answer to what it has (`Target::has`), and what each option needs (`needs = …`)",
-    check: Check::Planned(unsupported),
+    check: Check::Planned(check_unsupported),
 };
 
-pub(super) const OMITTED: Rule = Rule {
+pub(super) const OMITTED_FEATURE_RULE: Rule = Rule {
     code: "L0921",
     ensures: "Ensure every feature that a target is declared to do without is needed by a setting and missing on the target.",
     explain: r#"`cluster.omit(TargetFeature::Stacks, "hosts")` declares that a target does without a feature that settings need. If no
@@ -40,10 +40,10 @@ setting that needs the feature is added later, its loss is accepted without a fi
 
 Remove the line."#,
     source: "the meaning of `Cluster::omit`",
-    check: Check::Planned(omitted),
+    check: Check::Planned(check_omitted_features),
 };
 
-fn unsupported(plan: &Plan, report: &mut Report) {
+fn check_unsupported(plan: &Plan, report: &mut Report) {
     for unmet in &plan.unsupported {
         let Unsupported {
             on,
@@ -60,7 +60,7 @@ fn unsupported(plan: &Plan, report: &mut Report) {
                 let options = several
                     .iter()
                     .filter_map(|unsupported_option| unsupported_option.option);
-                listed(options.map(|option| format!("`{option}`")))
+                format_list(options.map(|option| format!("`{option}`")))
             }
         };
         let places = unsupported_option.iter().map(|unsupported_option| {
@@ -72,8 +72,8 @@ fn unsupported(plan: &Plan, report: &mut Report) {
             };
             (&unsupported_option.origin, text)
         });
-        let finding = UNMET.error(format!("`{on}` does not support {options}"));
-        let finding = at_each(finding, places);
+        let finding = UNSUPPORTED_SETTING_RULE.error(format!("`{on}` does not support {options}"));
+        let finding = label_origins(finding, places);
         let without = format!("write `cluster.omit({what}, \"{on}\")` if `{on}` can do without it");
         report.push(match what {
             Omitted::TargetFeature(ability) => finding
@@ -82,7 +82,10 @@ fn unsupported(plan: &Plan, report: &mut Report) {
                 .help(format!("remove it, or {without}")),
             Omitted::Component(name) => match plan.platform_provided.get(name) {
                 Some(duty) => finding
-                    .note(format!("the platform {}, in its own way", duty.says()))
+                    .note(format!(
+                        "the platform {}, in its own way",
+                        duty.description()
+                    ))
                     .help(format!(
                         "{without}, or `cluster.keep({what}, \"{on}\")` if it cannot"
                     )),
@@ -92,14 +95,14 @@ fn unsupported(plan: &Plan, report: &mut Report) {
     }
 }
 
-fn omitted(plan: &Plan, report: &mut Report) {
+fn check_omitted_features(plan: &Plan, report: &mut Report) {
     for unmet in &plan.unsupported {
         let Unsupported { on, what, said, .. } = unmet;
         if let (Some(origin), [], Omitted::TargetFeature(_)) =
             (&unmet.accepted, said.as_slice(), what)
         {
             report.push(
-                OMITTED
+                OMITTED_FEATURE_RULE
                     .error(format!("`{on}` does not need to omit `{what}`"))
                     .primary(origin.clone(), "this line has no effect")
                     .help("remove the line"),

@@ -5,7 +5,7 @@ use crate::literal::Image;
 use crate::plan::{Plan, Text};
 use crate::report::Report;
 
-pub(super) const VARIANT: Rule = Rule {
+pub(super) const IMAGE_VARIANT_RULE: Rule = Rule {
     code: "L0808",
     ensures: "Warn of an image variant that lacks a program of its health check or its probe.",
     explain: r#"One release of a program is published in several variants, and the end of the tag chooses one. Health checks
@@ -16,11 +16,11 @@ probes a site that has a password.
 
 Pin the variant that the help names. If your image has the program after all, write `cluster.accept("L0808", "…")`."#,
     source: "the Dockerfiles of the public images",
-    check: Check::Planned(variant),
+    check: Check::Planned(check_image_variant),
 };
 
 /// The public images of which only the Alpine variant has `wget`.
-const ONLY_ON_ALPINE: [&str; 5] = [
+const ALPINE_ONLY_WGET: [&str; 5] = [
     "haproxy",
     "nats",
     "nginx",
@@ -28,43 +28,43 @@ const ONLY_ON_ALPINE: [&str; 5] = [
     "oliver006/redis_exporter",
 ];
 
-fn runs<'t>(command: impl Iterator<Item = &'t Text>, program: &str) -> bool {
+fn runs_program<'t>(command: impl Iterator<Item = &'t Text>, program: &str) -> bool {
     let mut args = command.map(Text::tokens);
     args.any(|text| text.split_whitespace().any(|word| word == program))
 }
 
-fn variant(plan: &Plan, report: &mut Report) {
+fn check_image_variant(plan: &Plan, report: &mut Report) {
     for workload in &plan.workloads {
         let health = || workload.health.iter().flat_map(|health| &health.command);
         let probes = || {
             let inside = plan.probes.iter().filter(|probe| !probe.is_on_host);
-            let own = inside.filter(|probe| probe.component == workload.component);
-            own.flat_map(|probe| &probe.command)
+            let component_probes = inside.filter(|probe| probe.component == workload.component);
+            component_probes.flat_map(|probe| &probe.command)
         };
         let pins = plan.inventory.images().iter();
         for pin in pins.filter(|pin| pin.image == workload.image) {
-            if let Some(instead) = with_curl(&pin.written)
-                && runs(probes(), "curl")
+            if let Some(replacement) = variant_with_curl(&pin.written)
+                && runs_program(probes(), "curl")
             {
                 let needed = format!("the probe of `{}` runs `curl`", workload.name);
                 report.push(
-                    VARIANT
+                    IMAGE_VARIANT_RULE
                         .warning(format!("{} has no `curl`", pin.written))
                         .primary(pin.origin.clone(), needed)
                         .note("a site with a password would always be reported as down")
-                        .help(format!("write `{instead}`")),
+                        .help(format!("write `{replacement}`")),
                 );
             }
-            if let Some(instead) = with_wget(&pin.written)
-                && runs(health(), "wget")
+            if let Some(replacement) = variant_with_wget(&pin.written)
+                && runs_program(health(), "wget")
             {
                 let needed = format!("the health check of `{}` runs `wget`", workload.name);
                 report.push(
-                    VARIANT
+                    IMAGE_VARIANT_RULE
                         .warning(format!("{} has no `wget`", pin.written))
                         .primary(pin.origin.clone(), needed)
                         .note("its members would never become healthy")
-                        .help(format!("write `{instead}`")),
+                        .help(format!("write `{replacement}`")),
                 );
             }
         }
@@ -72,9 +72,9 @@ fn variant(plan: &Plan, report: &mut Report) {
 }
 
 /// The variant of the same release that has `wget`, if this one is known to lack it.
-fn with_wget(image: &Image) -> Option<String> {
+fn variant_with_wget(image: &Image) -> Option<String> {
     let (repository, tag) = (image.repository(), image.tag());
-    if ONLY_ON_ALPINE.contains(&public_name(image)) {
+    if ALPINE_ONLY_WGET.contains(&public_name(image)) {
         let release = tag.split('-').next().unwrap_or(tag);
         return (!tag.contains("alpine")).then(|| format!("{repository}:{release}-alpine"));
     }
@@ -83,7 +83,7 @@ fn with_wget(image: &Image) -> Option<String> {
 }
 
 /// The same for `curl`.
-fn with_curl(image: &Image) -> Option<String> {
+fn variant_with_curl(image: &Image) -> Option<String> {
     let full = image.tag().strip_suffix("-slim")?;
     let is_known = ["nginx", "nginxinc/nginx-unprivileged"].contains(&public_name(image));
     is_known.then(|| format!("{}:{full}", image.repository()))
@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn only_public_variants_are_known() {
-        for (image, instead) in [
+        for (image, replacement) in [
             ("haproxy:3.2.31", Some("haproxy:3.2.31-alpine")),
             ("nginx:1.30.9-trixie", Some("nginx:1.30.9-alpine")),
             (
@@ -111,7 +111,10 @@ mod tests {
             ("prom/prometheus:v3.13.5", None),
             ("registry.example.com/team/haproxy:1.0", None),
         ] {
-            assert_eq!(with_wget(&image.parse().unwrap()).as_deref(), instead);
+            assert_eq!(
+                variant_with_wget(&image.parse().unwrap()).as_deref(),
+                replacement
+            );
         }
     }
 }

@@ -1,13 +1,13 @@
 //! Whether claims are complete, and about data that is backed up.
 
-use crate::check::recovery::{backups_of, variable};
-use crate::check::shared;
-use crate::component::{Check, Cluster, Component, Rule, View, at_each, name_of, ticked};
+use crate::check::group_by_shared_key;
+use crate::check::recovery::{backups_of, likely_variable_name};
+use crate::component::{Check, Cluster, Component, Rule, View, backticked, label_origins, name_of};
 use crate::literal::Name;
 use crate::model::Recovery;
 use crate::report::{Diagnostic, Origin, Report};
 
-pub(super) const COVERED: Rule = Rule {
+pub(super) const CLAIM_COVERAGE_RULE: Rule = Rule {
     code: "L0213",
     ensures: "Ensure a cluster that claims recovery claims it for all data that is backed up.",
     explain: r#"`cluster.recovers(Recovery::to(&backups).of(&pg).losing("1m").within("30m"))` gives `pg` an RPO and an RTO. If `backups`
@@ -15,10 +15,10 @@ also holds other data, readers of the runbook would expect figures for that too,
 
 Name the component in a claim, or add a claim without `.of(…)`, which is about everything that no other claim names."#,
     source: "the meaning of the claim",
-    check: Check::Described(covered),
+    check: Check::Described(check_claim_coverage),
 };
 
-pub(super) const CLAIMS: Rule = Rule {
+pub(super) const CLAIMS_RULE: Rule = Rule {
     code: "L0214",
     ensures: "Ensure a claim `recovers(…)` is about data that is backed up, and that each component is in one claim only.",
     explain: r#"`cluster.recovers(Recovery::to(&backups).of(&pg).losing("1m").within("30m"))` claims that `pg` can be restored from
@@ -31,10 +31,10 @@ so it is required. Data that is backed up is not lost, so it needs no exception.
 
 Name the component where the backups are described, such as `Backups::new("backups").of(&pg)`, and once in a claim."#,
     source: "the meaning of the claim",
-    check: Check::Described(claims),
+    check: Check::Described(check_claims),
 };
 
-pub(super) const FIGURES: Rule = Rule {
+pub(super) const OBJECTIVES_SET_RULE: Rule = Rule {
     code: "L0215",
     ensures: "Ensure a claim `recovers(…)` has an RPO (how much data may be lost) and an RTO (how long a restore may take).",
     explain: r#"Every backup restores something eventually. A claim with neither an RPO nor an RTO is met by last year's
@@ -44,15 +44,17 @@ Ask how much work people can repeat, and how long they can wait. Then write both
 objective (RPO): the last hour of writes may be lost. `.within("2h")` is the recovery time objective (RTO): the data is
 restored two hours after somebody starts."#,
     source: "the meaning of the claim",
-    check: Check::Described(figures),
+    check: Check::Described(check_objectives_set),
 };
 
-fn covered(view: &View<'_>, report: &mut Report) {
+fn check_claim_coverage(view: &View<'_>, report: &mut Report) {
     let (claims, backups) = (&view.cluster.recovers, backups_of(view));
-    let keepers = Vec::from_iter(backups.iter().map(|backup| name_of(backup.repository)));
+    let backup_components = Vec::from_iter(backups.iter().map(|backup| name_of(backup.repository)));
     // `L0214` reports a claim about other backups.
-    let is_sound = claims.iter().all(|it| keepers.contains(&&it.value.backups));
-    let Some(claim) = claims.first().filter(|_| is_sound) else {
+    let is_valid = claims
+        .iter()
+        .all(|it| backup_components.contains(&&it.value.backups));
+    let Some(claim) = claims.first().filter(|_| is_valid) else {
         return;
     };
     for (component, _) in &view.declared {
@@ -60,72 +62,82 @@ fn covered(view: &View<'_>, report: &mut Report) {
         let mut store_backups = backups.iter().filter(|backup| backup.store == store);
         let Some(backup) = store_backups
             .clone()
-            .find(|backup| backup.promise.is_some())
+            .find(|backup| backup.objectives.is_some())
         else {
             continue;
         };
-        if store_backups.any(|backup| backup.claim.is_some()) || view.cluster.may_lose(meta) {
+        if store_backups.any(|backup| backup.claim.is_some()) || view.cluster.may_lose_data(meta) {
             continue;
         }
-        let [keeper, named] = [name_of(backup.repository), store].map(variable);
+        let [backup_component, named] =
+            [name_of(backup.repository), store].map(likely_variable_name);
         report.push(
-            COVERED
+            CLAIM_COVERAGE_RULE
                 .error(format!("no recovery claim covers the data of `{store}`"))
                 .primary(meta.name.origin.clone(), "is backed up, but no claim covers it")
                 .secondary(claim.origin.clone(), "the cluster claims that lost data can be restored")
                 .help(format!(
-                    "add `.recovers(Recovery::to(&{keeper}).of(&{named}).losing(\"1d\").within(\"2h\"))` to the cluster"
+                    "add `.recovers(Recovery::to(&{backup_component}).of(&{named}).losing(\"1d\").within(\"2h\"))` to the cluster"
                 )),
         );
     }
 }
 
-fn claims(view: &View<'_>, report: &mut Report) {
+fn check_claims(view: &View<'_>, report: &mut Report) {
     let cluster = view.cluster;
     for claim in &cluster.recovers {
-        let Some(keeper) = component(cluster, &claim.value.backups) else {
-            report.push(absent(view, &claim.value.backups, &claim.origin));
+        let Some(backup_component) = find_component(cluster, &claim.value.backups) else {
+            report.push(missing_component_finding(
+                view,
+                &claim.value.backups,
+                &claim.origin,
+            ));
             continue;
         };
-        if keeper.backs_up().is_empty() {
-            let name = name_of(keeper);
+        if backup_component.backs_up().is_empty() {
+            let name = name_of(backup_component);
             report.push(
-                CLAIMS
+                CLAIMS_RULE
                     .error(format!("`{name}` has no backups to restore from"))
                     .primary(claim.origin.clone(), format!("claims that data can be restored from `{name}`"))
-                    .secondary(keeper.meta().name.origin.clone(), "backs up nothing")
+                    .secondary(backup_component.meta().name.origin.clone(), "backs up nothing")
                     .help("name a component that makes backups, such as `Backups::new(\"backups\").of(&pg)`"),
             );
             continue;
         }
-        claimed(view, &claim.value, keeper, report);
-        excepted(view, &claim.value, keeper, report);
+        check_claimed_components(view, &claim.value, backup_component, report);
+        check_excepted_components(view, &claim.value, backup_component, report);
     }
-    named_once(cluster, report);
+    check_duplicate_claims(cluster, report);
 }
 
 /// Checks the components that a claim names.
-fn claimed(view: &View<'_>, claim: &Recovery, keeper: &dyn Component, report: &mut Report) {
-    let (backups, copied) = (name_of(keeper), keeper.backs_up());
+fn check_claimed_components(
+    view: &View<'_>,
+    claim: &Recovery,
+    backup_component: &dyn Component,
+    report: &mut Report,
+) {
+    let (backups, copied) = (name_of(backup_component), backup_component.backs_up());
     for set in &claim.of {
         let store = &set.value;
-        if component(view.cluster, store).is_none() {
-            report.push(absent(view, store, &set.origin));
+        if find_component(view.cluster, store).is_none() {
+            report.push(missing_component_finding(view, store, &set.origin));
         } else if !copied.contains(&store) {
-            let place = keeper.meta().name.origin.clone();
+            let place = backup_component.meta().name.origin.clone();
             let title =
                 format!("`{store}` cannot be restored from `{backups}`, which does not back it up");
             report.push(
-                CLAIMS
+                CLAIMS_RULE
                     .error(title)
                     .primary(
                         set.origin.clone(),
                         format!("claims that `{store}` can be restored"),
                     )
-                    .secondary(place, format!("backs up {}", ticked(&copied)))
+                    .secondary(place, format!("backs up {}", backticked(&copied)))
                     .help(format!(
                         "add `.of(&{})` where `{backups}` is described",
-                        variable(store)
+                        likely_variable_name(store)
                     )),
             );
         }
@@ -133,28 +145,33 @@ fn claimed(view: &View<'_>, claim: &Recovery, keeper: &dyn Component, report: &m
 }
 
 /// Checks the components whose data may be lost.
-fn excepted(view: &View<'_>, claim: &Recovery, keeper: &dyn Component, report: &mut Report) {
-    let (backups, copied) = (name_of(keeper), keeper.backs_up());
+fn check_excepted_components(
+    view: &View<'_>,
+    claim: &Recovery,
+    backup_component: &dyn Component,
+    report: &mut Report,
+) {
+    let (backups, copied) = (name_of(backup_component), backup_component.backs_up());
     for (store, reason) in &claim.except {
         let origin = &reason.origin;
-        if component(view.cluster, store).is_none() {
-            report.push(absent(view, store, origin));
+        if find_component(view.cluster, store).is_none() {
+            report.push(missing_component_finding(view, store, origin));
         } else if copied.contains(&store) {
-            let place = keeper.meta().name.origin.clone();
+            let place = backup_component.meta().name.origin.clone();
             report.push(
-                CLAIMS
+                CLAIMS_RULE
                     .error(format!(
                         "`{store}` may be lost, but `{backups}` backs it up"
                     ))
                     .primary(origin.clone(), "says that its data may be lost")
-                    .secondary(place, format!("backs up {}", ticked(&copied)))
+                    .secondary(place, format!("backs up {}", backticked(&copied)))
                     .help(format!(
                         "remove the exception, or take it out of `{backups}`"
                     )),
             );
         } else if !reason.value.chars().any(char::is_alphabetic) {
             report.push(
-                CLAIMS
+                CLAIMS_RULE
                     .error(format!("`{store}` may be lost without a reason"))
                     .primary(origin.clone(), "the reason has no words")
                     .help("write in a few words why its data may be lost: `\"it fills itself again\"`"),
@@ -164,42 +181,43 @@ fn excepted(view: &View<'_>, claim: &Recovery, keeper: &dyn Component, report: &
 }
 
 /// Reports components that several claims are about.
-fn named_once(cluster: &Cluster, report: &mut Report) {
+fn check_duplicate_claims(cluster: &Cluster, report: &mut Report) {
     let named = cluster.recovers.iter().flat_map(|claim| &claim.value.of);
-    for (store, places) in shared(named.map(|set| (&set.value, &set.origin))) {
-        let finding = CLAIMS.error(format!("`{store}` is claimed {} times", places.len()));
+    for (store, places) in group_by_shared_key(named.map(|set| (&set.value, &set.origin))) {
+        let finding = CLAIMS_RULE.error(format!("`{store}` is claimed {} times", places.len()));
         let places = places.into_iter();
         let places =
             places.map(|origin| (origin, format!("claims that `{store}` can be restored")));
-        report.push(at_each(finding, places).help(format!("name `{store}` in one claim only")));
+        report
+            .push(label_origins(finding, places).help(format!("name `{store}` in one claim only")));
     }
     let general = cluster.recovers.iter();
     let general = general.filter(|claim| claim.value.of.is_empty());
     let general = general.map(|claim| (&claim.value.backups, &claim.origin));
-    for (backups, places) in shared(general) {
+    for (backups, places) in group_by_shared_key(general) {
         let title = format!(
             "{} claims are about everything from `{backups}`",
             places.len()
         );
         let places = places.into_iter();
         let places = places.map(|origin| (origin, "names no component".to_owned()));
-        let finding = at_each(CLAIMS.error(title), places);
+        let finding = label_origins(CLAIMS_RULE.error(title), places);
         report.push(
             finding.help("say with `.of(…)` what each claim is about; one may be about the rest"),
         );
     }
 }
 
-fn component<'c>(cluster: &'c Cluster, name: &Name) -> Option<&'c dyn Component> {
+fn find_component<'c>(cluster: &'c Cluster, name: &Name) -> Option<&'c dyn Component> {
     let mut all = cluster.components.iter();
     let found = all.find(|component| &component.meta().name.value == name)?;
     Some(found.as_ref())
 }
 
 /// A claim about a component that was never added.
-fn absent(view: &View<'_>, name: &Name, origin: &Origin) -> Diagnostic {
+fn missing_component_finding(view: &View<'_>, name: &Name, origin: &Origin) -> Diagnostic {
     let cluster = view.site.folder;
-    CLAIMS
+    CLAIMS_RULE
         .error(format!(
             "the claim names `{name}`, which is not in cluster `{cluster}`"
         ))
@@ -209,22 +227,22 @@ fn absent(view: &View<'_>, name: &Name, origin: &Origin) -> Diagnostic {
         ))
 }
 
-fn figures(view: &View<'_>, report: &mut Report) {
+fn check_objectives_set(view: &View<'_>, report: &mut Report) {
     let refused = &view.cluster.refused;
     // `L0102` reports a figure that cannot be read.
     let is_refused = |option: &str| refused.iter().any(|refused| refused.option == option);
     for claim in &view.cluster.recovers {
-        let Recovery { losing, within, .. } = &claim.value;
-        let no_loss = losing.is_none() && !is_refused("losing");
-        let no_time = within.is_none() && !is_refused("within");
-        let (what, help) = match (no_loss, no_time) {
+        let Recovery { rpo, within, .. } = &claim.value;
+        let lacks_rpo = rpo.is_none() && !is_refused("losing");
+        let lacks_rto = within.is_none() && !is_refused("within");
+        let (what, help) = match (lacks_rpo, lacks_rto) {
             (false, false) => continue,
             (true, false) => ("how much may be lost (RPO)", "add `.losing(\"1h\")`"),
             (false, true) => ("how long a restore takes (RTO)", "add `.within(\"2h\")`"),
             (true, true) => ("its RPO or its RTO", "add `.losing(\"1h\").within(\"2h\")`"),
         };
         report.push(
-            FIGURES
+            OBJECTIVES_SET_RULE
                 .error(format!("a recovery claim does not state {what}"))
                 .primary(
                     claim.origin.clone(),

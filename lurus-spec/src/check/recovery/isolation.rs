@@ -11,7 +11,7 @@ use crate::model::{FailureDomain, HostRef};
 use crate::plan::Plan;
 use crate::report::Report;
 
-pub(super) const ISOLATION: Rule = Rule {
+pub(super) const ISOLATION_RULE: Rule = Rule {
     code: "L0218",
     ensures: "Ensure no host, and no zone if the cluster claims to survive zones, holds data with all its backups.",
     explain: r#"If one host holds a database and its only backups, a failed disk or a cancelled server takes both, and nothing is left to
@@ -30,7 +30,7 @@ fn check_isolation(view: &View<'_>, _: &[&Plan], report: &mut Report) {
     let backups = backups_of(view);
     for (component, declaration) in &view.declared {
         let store = name_of(*component);
-        if view.cluster.may_lose(component.meta()) {
+        if view.cluster.may_lose_data(component.meta()) {
             continue;
         }
         let mut store_backups =
@@ -39,7 +39,7 @@ fn check_isolation(view: &View<'_>, _: &[&Plan], report: &mut Report) {
         if store_backups.iter().any(|backup| backup.claim.is_some()) {
             store_backups.retain(|backup| backup.claim.is_some());
         }
-        let places = Vec::from_iter(store_backups.iter().map(|backup| match &backup.promise {
+        let places = Vec::from_iter(store_backups.iter().map(|backup| match &backup.objectives {
             Some(promise) => &promise.hosts[..],
             None => backup.repository.meta().hosts(),
         }));
@@ -47,23 +47,25 @@ fn check_isolation(view: &View<'_>, _: &[&Plan], report: &mut Report) {
         if store_backups.is_empty() || places.iter().any(|hosts| hosts.is_empty()) {
             continue;
         }
-        let (meta, keeper) = (
+        let (meta, backup_component) = (
             store_backups[0].repository.meta(),
             name_of(store_backups[0].repository),
         );
-        for (domain, lost, member) in lost_with(&view.site, store, declaration, &places.concat()) {
+        for (domain, lost, member) in
+            domains_losing_both(&view.site, store, declaration, &places.concat())
+        {
             report.push(
-                ISOLATION
+                ISOLATION_RULE
                     .error(format!(
                         "losing {domain} {lost} loses data of `{store}` with all its backups"
                     ))
                     .primary(
                         meta.blame(meta.on.as_ref()),
-                        format!("`{keeper}` keeps the backups here"),
+                        format!("`{backup_component}` keeps the backups here"),
                     )
                     .primary(member.origin.clone(), format!("`{store}` has its data here"))
                     .help(format!(
-                        "move `{keeper}` to another {domain}, or add `.offsite(Bucket::new(\"https://s3.example.com\", \"shop-offsite\"))` \
+                        "move `{backup_component}` to another {domain}, or add `.offsite(Bucket::new(\"https://s3.example.com\", \"shop-offsite\"))` \
                          to it; or, if you can afford to lose the data, write `.may_be_lost(\"the reason\")` on `{store}`"
                     )),
             );
@@ -72,18 +74,18 @@ fn check_isolation(view: &View<'_>, _: &[&Plan], report: &mut Report) {
 }
 
 /// Each host or zone whose loss takes a part of a store's data together with these hosts, and a member that has that part.
-pub(super) fn lost_with<'d>(
+pub(super) fn domains_losing_both<'d>(
     site: &Site<'_>,
     store: &Name,
     declaration: &'d Declaration,
     hosts: &[HostRef],
 ) -> Vec<(FailureDomain, String, &'d GroupMember)> {
-    let mut losses = site.described.survives.iter();
+    let mut losses = site.description.survives.iter();
     let zones_count = losses.any(|claim| claim.value.domain == FailureDomain::Zone);
-    let parts = parts(declaration, site.data_of(store).as_ref()).into_iter();
+    let parts = data_shards(declaration, site.data_of(store).as_ref()).into_iter();
     let lost = parts.filter_map(|members| {
-        let of_data = members.iter().map(|member| member.host);
-        let all = hosts.iter().copied().chain(of_data).collect();
+        let data_hosts = members.iter().map(|member| member.host);
+        let all = hosts.iter().copied().chain(data_hosts).collect();
         let (domain, lost) = shared_failure_domain(site, &all, zones_count)?;
         Some((domain, lost, *members.first()?))
     });
@@ -91,7 +93,7 @@ pub(super) fn lost_with<'d>(
 }
 
 /// The parts of a component's data, each with the members that have a copy of it.
-fn parts<'d>(declaration: &'d Declaration, data: Option<&Data>) -> Vec<Vec<&'d GroupMember>> {
+fn data_shards<'d>(declaration: &'d Declaration, data: Option<&Data>) -> Vec<Vec<&'d GroupMember>> {
     let archives: Vec<&Name> = match data {
         Some(Data::Copied(Copied {
             means: Means::Archive(archives),

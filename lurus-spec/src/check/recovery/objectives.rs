@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::check::recovery::{Backup, backups_of, variable};
-use crate::component::{Check, Rule, View, name_of, ticked};
+use crate::check::recovery::{Backup, backups_of, likely_variable_name};
+use crate::component::{Check, Rule, View, backticked, name_of};
 use crate::literal::{Duration, Name};
 use crate::report::{Origin, Report};
 
-pub(super) const LOSING: Rule = Rule {
+pub(super) const RPO_RULE: Rule = Rule {
     code: "L0216",
     ensures: "Ensure backups are made often enough for the claimed recovery point objective (RPO).",
     explain: r#"A backup holds what was there when it was made. Everything that was written since then is lost if the backup is all that
@@ -18,10 +18,10 @@ backups, or with `.survives_break_in()`.
 Claim an RPO that the schedule can meet, or back up more often. If only some components need it, give them a claim of their own:
 `cluster.recovers(Recovery::to(&backups).of(&pg).losing("1m").within("30m"))`."#,
     source: "PostgreSQL, continuous archiving: archive_timeout; for scheduled backups, the longest interval of their schedule",
-    check: Check::Described(losing),
+    check: Check::Described(check_rpo),
 };
 
-pub(super) const WITHIN: Rule = Rule {
+pub(super) const RTO_RULE: Rule = Rule {
     code: "L0217",
     ensures: "Ensure data can be restored within the claimed recovery time objective (RTO).",
     explain: r#"Lost data is read from the repository, sent to its host and written there. The compiler assumes one minute to start and
@@ -33,32 +33,32 @@ The download of all backups and all WAL from an off-site bucket counts too if on
 The amount of data is `.data(…)` of the backups. Without it, the compiler assumes that the store's volume is full. Write the
 amount that you expect, or claim a longer time."#,
     source: "the sequential speed of a network disk; restore tests measure the real one",
-    check: Check::Described(within),
+    check: Check::Described(check_rto),
 };
 
 /// A figure that a cluster claims, and the worse one that its backups promise.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Gap<'a> {
-    claimed_at: &'a Origin,
+struct ObjectiveGap<'a> {
+    claim_origin: &'a Origin,
     claimed: Duration,
-    promised_at: &'a Origin,
-    promised: Duration,
+    achieved_origin: &'a Origin,
+    achieved: Duration,
     /// The option that decides what is promised.
     option: &'static str,
     backups: &'a Name,
     /// Whether the claim names no component.
     is_general: bool,
-    offsite_because: Option<&'static str>,
+    offsite_reason: Option<&'static str>,
 }
 
-fn losing(view: &View<'_>, report: &mut Report) {
+fn check_rpo(view: &View<'_>, report: &mut Report) {
     let backups = backups_of(view);
-    let mut gaps: BTreeMap<Gap<'_>, Vec<&Name>> = BTreeMap::new();
+    let mut gaps: BTreeMap<ObjectiveGap<'_>, Vec<&Name>> = BTreeMap::new();
     for Backup {
         store,
         repository,
-        promise,
-        offsite_because,
+        objectives: promise,
+        offsite_reason,
         claim,
     } in &backups
     {
@@ -66,7 +66,7 @@ fn losing(view: &View<'_>, report: &mut Report) {
         let Some(promise) = promise else {
             let name = name_of(*repository);
             report.push(
-                LOSING
+                RPO_RULE
                     .error(format!(
                         "`{name}` does not say how old its backups of `{store}` can be"
                     ))
@@ -78,43 +78,46 @@ fn losing(view: &View<'_>, report: &mut Report) {
             );
             continue;
         };
-        let Some(claimed) = &claim.value.losing else {
+        let Some(claimed) = &claim.value.rpo else {
             continue;
         };
-        if promise.losing.value > claimed.value {
-            let gap = Gap {
-                claimed_at: &claimed.origin,
+        if promise.rpo.value > claimed.value {
+            let gap = ObjectiveGap {
+                claim_origin: &claimed.origin,
                 claimed: claimed.value,
-                promised_at: &promise.losing.origin,
-                promised: promise.losing.value,
-                option: promise.decided_by,
+                achieved_origin: &promise.rpo.origin,
+                achieved: promise.rpo.value,
+                option: promise.rpo_option,
                 backups: name_of(*repository),
                 is_general: claim.value.of.is_empty(),
-                offsite_because: *offsite_because,
+                offsite_reason: *offsite_reason,
             };
             gaps.entry(gap).or_default().push(store);
         }
     }
     for (gap, stores) in gaps {
-        let Gap {
+        let ObjectiveGap {
             claimed,
-            promised,
+            achieved,
             option,
             backups,
             ..
         } = gap;
         let title = format!(
-            "{} may lose {promised}, but the cluster claims at most {claimed}",
-            ticked(&stores)
+            "{} may lose {achieved}, but the cluster claims at most {claimed}",
+            backticked(&stores)
         );
-        let mut finding = LOSING
+        let mut finding = RPO_RULE
             .error(title)
-            .primary(gap.claimed_at.clone(), format!("claims at most {claimed}"))
+            .primary(
+                gap.claim_origin.clone(),
+                format!("claims at most {claimed}"),
+            )
             .secondary(
-                gap.promised_at.clone(),
-                format!("`{option}` of `{backups}` allows {promised}"),
+                gap.achieved_origin.clone(),
+                format!("`{option}` of `{backups}` allows {achieved}"),
             );
-        if let Some(because) = gap.offsite_because {
+        if let Some(because) = gap.offsite_reason {
             finding = finding.note(format!(
                 "{because}, so the upload to the off-site copy counts too"
             ));
@@ -122,18 +125,18 @@ fn losing(view: &View<'_>, report: &mut Report) {
         if let (true, Some(first)) = (gap.is_general, stores.first()) {
             finding = finding.note(format!(
                 "components with other needs can have a claim of their own, with `.of(&{})`",
-                variable(first)
+                likely_variable_name(first)
             ));
         }
         report.push(finding.help(format!(
-            "write `.losing(\"{promised}\")`, or change `{option}` of `{backups}` so that less is lost"
+            "write `.losing(\"{achieved}\")`, or change `{option}` of `{backups}` so that less is lost"
         )));
     }
 }
 
-fn within(view: &View<'_>, report: &mut Report) {
+fn check_rto(view: &View<'_>, report: &mut Report) {
     for backup in backups_of(view) {
-        let (Some(claim), Some(promise)) = (backup.claim, &backup.promise) else {
+        let (Some(claim), Some(promise)) = (backup.claim, &backup.objectives) else {
             continue;
         };
         let (promised, store) = (promise.rto, backup.store);
@@ -144,7 +147,7 @@ fn within(view: &View<'_>, report: &mut Report) {
         let (longest, backups) = (claimed.value, name_of(backup.repository));
         let place = backup.repository.meta().name.origin.clone();
         report.push(
-            WITHIN
+            RTO_RULE
                 .error(format!(
                     "restoring `{store}` takes {promised}, but the claim is {longest}"
                 ))

@@ -29,13 +29,13 @@ pub struct RecoveryRow {
     /// The component that keeps the backups.
     pub backups: Name,
     /// The most that is missing then, as computed.
-    pub losing: Duration,
+    pub rpo: Duration,
     /// The most that the cluster claims to lose, if it claims anything.
-    pub claimed_losing: Option<Duration>,
+    pub claimed_rpo: Option<Duration>,
     /// The time until it is restored, as computed.
-    pub within: Duration,
+    pub rto: Duration,
     /// The time that the cluster claims, if it claims anything.
-    pub claimed_within: Option<Duration>,
+    pub claimed_rto: Option<Duration>,
 }
 
 /// A component that keeps backups.
@@ -48,7 +48,7 @@ pub struct BackupRepository {
     /// The components with backed-up data that have a member on one of these hosts, by name.
     pub colocated: Vec<Name>,
     /// Where people keep its passphrase outside of the cluster.
-    pub pass: Option<String>,
+    pub passphrase_location: Option<String>,
 }
 
 /// What can be restored in a checked cluster.
@@ -61,12 +61,12 @@ pub(crate) fn recovery_table(checked: &Checked<'_>) -> RecoveryTable {
         checked.components.iter().copied(),
     );
     let mut table = RecoveryTable::default();
-    let mut keepers: BTreeMap<&Name, (&Promise, BTreeSet<&Name>)> = BTreeMap::new();
+    let mut repositories: BTreeMap<&Name, (&Promise, BTreeSet<&Name>)> = BTreeMap::new();
     for backup in &copied {
         let Backup {
             store,
             repository,
-            promise: Some(promise),
+            objectives: Some(promise),
             claim,
             ..
         } = backup
@@ -74,17 +74,17 @@ pub(crate) fn recovery_table(checked: &Checked<'_>) -> RecoveryTable {
             continue;
         };
         let claim = claim.map(|claim| &claim.value);
-        let losing = claim.and_then(|claim| claim.losing.as_ref());
-        let within = claim.and_then(|claim| claim.within.as_ref());
+        let rpo = claim.and_then(|claim| claim.rpo.as_ref());
+        let rto = claim.and_then(|claim| claim.within.as_ref());
         table.rows.push(RecoveryRow {
             component: (*store).clone(),
             backups: name_of(*repository).clone(),
-            losing: promise.losing.value,
-            claimed_losing: losing.map(|set| set.value),
-            within: promise.rto,
-            claimed_within: within.map(|set| set.value),
+            rpo: promise.rpo.value,
+            claimed_rpo: rpo.map(|set| set.value),
+            rto: promise.rto,
+            claimed_rto: rto.map(|set| set.value),
         });
-        let repository = keepers.entry(name_of(*repository));
+        let repository = repositories.entry(name_of(*repository));
         let (_, colocated) = repository.or_insert_with(|| (promise, BTreeSet::new()));
         let declaration = checked.declarations.get(*store);
         let groups = declaration
@@ -99,13 +99,13 @@ pub(crate) fn recovery_table(checked: &Checked<'_>) -> RecoveryTable {
         return table;
     }
     table.rows.sort_by(|a, b| a.component.cmp(&b.component));
-    let keepers = keepers.into_iter();
-    table.repositories = keepers
+    let repositories = repositories.into_iter();
+    table.repositories = repositories
         .map(|(name, (promise, colocated))| BackupRepository {
             name: name.clone(),
             hosts: promise.hosts.clone(),
             colocated: colocated.into_iter().cloned().collect(),
-            pass: promise.pass.clone(),
+            passphrase_location: promise.pass.clone(),
         })
         .collect();
     for component in &checked.components {
@@ -115,7 +115,7 @@ pub(crate) fn recovery_table(checked: &Checked<'_>) -> RecoveryTable {
         if all.any(|other| other.backs_up().contains(&name)) {
             continue;
         }
-        if let Some(reason) = reason(checked, *component) {
+        if let Some(reason) = loss_reason(checked, *component) {
             table.may_be_lost.insert(name.clone(), reason);
         } else if component.backs_up().is_empty() {
             table.not_backed_up.insert(name.clone());
@@ -125,7 +125,7 @@ pub(crate) fn recovery_table(checked: &Checked<'_>) -> RecoveryTable {
 }
 
 /// Why the data of a component may be lost: as the description says it, or else the component itself.
-fn reason(checked: &Checked<'_>, component: &dyn Component) -> Option<Words> {
+fn loss_reason(checked: &Checked<'_>, component: &dyn Component) -> Option<Words> {
     let stated = checked.cluster.loss_reason(component.meta());
     match (stated, component.data(&checked.site)) {
         (Some(stated), _) => Some(Words::from(stated.to_owned())),

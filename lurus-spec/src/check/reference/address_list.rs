@@ -5,12 +5,12 @@ use crate::check::loss::timed_claims;
 use crate::check::reference::{complete_address, single_host};
 use crate::component::{Check, Component, Declaration, Part, Rule, View, name_of};
 use crate::literal::{Duration, Name};
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::Setting;
 use crate::product::BUILT_IN;
 use crate::report::{Diagnostic, Report};
 
-pub(in crate::check) const ADDRESS_LIST: Rule = Rule {
+pub(in crate::check) const ADDRESS_LIST_RULE: Rule = Rule {
     code: "L0418",
     ensures: "Ensure a client that expects one address has a proxy, an agent or an instance on its own host.",
     explain: r#"`pg.primary().dsn("app")`, `cache.url()`, `consul.http()` and `api.url()` are one address, because each client uses the proxy,
@@ -47,26 +47,26 @@ fn finding(
     list: &UnexpectedList<'_>,
 ) -> Option<Diagnostic> {
     let UnexpectedList { need, nearest, .. } = list;
-    let hosts = listed(list.unserved.iter().map(|host| host.name()));
+    let hosts = format_list(list.unserved_hosts.iter().map(|host| host.name()));
     let (group, server) = (&need.group, nearest.component);
     let title = format!("`{group}` needs an instance of `{server}` on {hosts}");
-    let broken = broken_time(view, name_of(client), declaration, list);
-    let mut finding = if broken.is_some() || joins_urls_of_proxies(view, client, list) {
-        ADDRESS_LIST.error(title)
+    let violated_time = violated_failover_time(view, name_of(client), declaration, list);
+    let mut finding = if violated_time.is_some() || joins_urls_of_proxies(view, client, list) {
+        ADDRESS_LIST_RULE.error(title)
     } else if complete_address::joins_text(client, &need.endpoint) {
         // `L0420` has the same advice.
         return None;
     } else {
-        ADDRESS_LIST.warning(title)
+        ADDRESS_LIST_RULE.warning(title)
     };
     let count = list.entry_point.group.members.len();
-    let gets = format!("gets a list of {count} addresses instead of one");
-    finding = finding.primary(need.origin.clone(), gets);
+    let problem_text = format!("gets a list of {count} addresses instead of one");
+    finding = finding.primary(need.origin.clone(), problem_text);
     if let Some(member) = nearest.group.members.first() {
-        let here = format!("`{}` runs only here", nearest.group.name);
-        finding = finding.secondary(member.origin.clone(), here);
+        let label_text = format!("`{}` runs only here", nearest.group.name);
+        finding = finding.secondary(member.origin.clone(), label_text);
     }
-    if let Some(time) = broken {
+    if let Some(time) = violated_time {
         finding = finding
             .secondary(time.origin.clone(), format!("the claim is {}", time.value))
             .note("a client that can read the list waits for minutes at a silent host");
@@ -75,14 +75,15 @@ fn finding(
 }
 
 /// The time of a claim that binds the client, and whose failures can take a member of the list.
-fn broken_time<'v>(
+fn violated_failover_time<'v>(
     view: &'v View<'_>,
     client: &Name,
     declaration: &Declaration,
     list: &UnexpectedList<'_>,
 ) -> Option<&'v Setting<Duration>> {
     // A claim holds before and after a move, and need not in the passes between.
-    if declaration.optional.contains(&list.need.endpoint) || !view.cluster.pinned.is_empty() {
+    if declaration.optional.contains(&list.need.endpoint) || !view.cluster.pinned_members.is_empty()
+    {
         return None;
     }
     let hosts = list.entry_point.group.hosts();

@@ -6,7 +6,7 @@ use crate::component::{
 use crate::literal::Name;
 use crate::report::{Diagnostic, Report};
 
-pub(in crate::check) const COMPLETE_ADDRESS: Rule = Rule {
+pub(in crate::check) const COMPLETE_ADDRESS_RULE: Rule = Rule {
     code: "L0420",
     ensures: "Ensure a host comes with its port, and no path is joined to a list of addresses.",
     explain: r#"`pg.primary().host()` is the host of a load balancer, which has a port of its own. A driver that gets no port uses its default,
@@ -29,7 +29,7 @@ fn check_complete_address(view: &View<'_>, report: &mut Report) {
     for (component, declaration) in &view.declared {
         let (name, values) = (name_of(*component), component.values());
         for need in &declaration.needs {
-            report.extend(half(view, name, &values, need));
+            report.extend(partial_address_finding(view, name, &values, need));
             for pair in values.iter().flat_map(|value| value.parts().windows(2)) {
                 report.extend(joined_list(view, name, declaration, need, pair));
             }
@@ -37,11 +37,16 @@ fn check_complete_address(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn half(view: &View<'_>, name: &Name, values: &[&Value], need: &Need) -> Option<Diagnostic> {
+fn partial_address_finding(
+    view: &View<'_>,
+    name: &Name,
+    values: &[&Value],
+    need: &Need,
+) -> Option<Diagnostic> {
     let (wanted, store) = (&need.endpoint, &need.endpoint.component);
     let parts = || values.iter().flat_map(|value| value.parts());
     // Beside a whole address, a host is usually the name to verify.
-    if parts().any(|part| addresses(part) == Some(wanted)) {
+    if parts().any(|part| addressed_endpoint(part) == Some(wanted)) {
         return None;
     }
     let has_host = parts().any(|part| matches!(part, Part::Host(of) if of == wanted));
@@ -65,8 +70,8 @@ fn half(view: &View<'_>, name: &Name, values: &[&Value], need: &Need) -> Option<
     let title = format!("`{name}` gets the {has} of `{store}`, but not its {lacks}");
     // A port alone fails loudly, and may be meant for a firewall or a label.
     let finding = match has_host {
-        true => COMPLETE_ADDRESS.error(title),
-        false => COMPLETE_ADDRESS.warning(title),
+        true => COMPLETE_ADDRESS_RULE.error(title),
+        false => COMPLETE_ADDRESS_RULE.warning(title),
     };
     Some(
         finding
@@ -77,7 +82,7 @@ fn half(view: &View<'_>, name: &Name, values: &[&Value], need: &Need) -> Option<
     )
 }
 
-fn addresses(part: &Part) -> Option<&EndpointRef> {
+fn addressed_endpoint(part: &Part) -> Option<&EndpointRef> {
     let (Part::Addresses(endpoint) | Part::Urls { endpoint, .. }) = part else {
         return None;
     };
@@ -88,12 +93,12 @@ fn addresses(part: &Part) -> Option<&EndpointRef> {
 pub(super) fn joins_text(client: &dyn Component, wanted: &EndpointRef) -> bool {
     let values = client.values().into_iter();
     let mut pairs = values.flat_map(|value| value.parts().windows(2));
-    pairs.any(|pair| joined(pair).is_some_and(|(endpoint, _)| endpoint == wanted))
+    pairs.any(|pair| joined_endpoint(pair).is_some_and(|(endpoint, _)| endpoint == wanted))
 }
 
 /// The endpoint that two adjacent parts treat as one URL, and whether they add a path. Schemes of stores allow several hosts;
 /// HTTP does not.
-fn joined(pair: &[Part]) -> Option<(&EndpointRef, bool)> {
+fn joined_endpoint(pair: &[Part]) -> Option<(&EndpointRef, bool)> {
     match pair {
         [Part::Urls { endpoint, scheme }, Part::Text(text)]
             if text.starts_with(['/', '?', ':']) =>
@@ -117,7 +122,8 @@ fn joined_list(
     need: &Need,
     pair: &[Part],
 ) -> Option<Diagnostic> {
-    let (endpoint, is_path) = joined(pair).filter(|(endpoint, _)| **endpoint == need.endpoint)?;
+    let (endpoint, is_path) =
+        joined_endpoint(pair).filter(|(endpoint, _)| **endpoint == need.endpoint)?;
     let client = declaration.group(&need.group);
     let connection_path =
         ProxyChoice::of(&view.by_component, client, endpoint).filter(ProxyChoice::is_list)?;
@@ -128,8 +134,8 @@ fn joined_list(
     );
     let title = format!("`{name}` joins text to a list of {count} addresses of `{other}`");
     let finding = match is_path && !knows_all {
-        true => COMPLETE_ADDRESS.error(title),
-        false => COMPLETE_ADDRESS.warning(title),
+        true => COMPLETE_ADDRESS_RULE.error(title),
+        false => COMPLETE_ADDRESS_RULE.warning(title),
     };
     let (variable, port) = (other.as_str().replace('-', "_"), &endpoint.endpoint);
     let help = match knows_all {

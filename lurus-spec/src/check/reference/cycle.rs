@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::component::{Check, EndpointRef, Rule, View, at_each, name_of};
+use crate::component::{Check, EndpointRef, Rule, View, label_origins, name_of};
 use crate::literal::Name;
 use crate::report::{Origin, Report};
 
-pub(in crate::check) const NO_CYCLE: Rule = Rule {
+pub(in crate::check) const NO_CYCLE_RULE: Rule = Rule {
     code: "L0403",
     ensures: "Ensure there is no dependency cycle between components.",
     explain: r#"A component that needs another one cannot work before the other one does. In a cycle, each component waits
@@ -16,19 +16,19 @@ runbook cannot list an order either.
 Remove a dependency that is not essential. If a component can work without something, such as a cache, mark the value as
 optional: `.env("REDIS_URL", redis.url().optional())`."#,
     source: "the meaning of a need; Kahn (1962) for the order that only a graph without cycles has",
-    check: Check::Described(no_cycle),
+    check: Check::Described(check_cycles),
 };
 
-fn no_cycle(view: &View<'_>, report: &mut Report) {
-    let mut edges = needs_of(view);
+fn check_cycles(view: &View<'_>, report: &mut Report) {
+    let mut edges = dependency_edges(view);
     // Removes components that need none of the remaining ones, because they are not part of a circle. Few or none remain.
     loop {
-        let left: BTreeSet<&Name> = edges.keys().copied().collect();
+        let remaining: BTreeSet<&Name> = edges.keys().copied().collect();
         for targets in edges.values_mut() {
-            targets.retain(|target, _| left.contains(target));
+            targets.retain(|target, _| remaining.contains(target));
         }
         edges.retain(|_, targets| !targets.is_empty());
-        if edges.len() == left.len() {
+        if edges.len() == remaining.len() {
             break;
         }
     }
@@ -37,16 +37,16 @@ fn no_cycle(view: &View<'_>, report: &mut Report) {
         if reported.contains(start) {
             continue;
         }
-        let Some(circle) = shortest_circle(&edges, start) else {
+        let Some(cycle) = shortest_cycle(&edges, start) else {
             continue;
         };
-        reported.extend(&circle);
-        let next = || circle.iter().copied().cycle().skip(1).take(circle.len());
+        reported.extend(&cycle);
+        let next = || cycle.iter().copied().cycle().skip(1).take(cycle.len());
         let cycle_path: Vec<String> = next().map(|to| format!("needs `{to}`")).collect();
         let title = format!("`{start}` {}", cycle_path.join(", which "));
-        let steps = circle.iter().copied().zip(next());
+        let steps = cycle.iter().copied().zip(next());
         let places = steps.map(|(from, to)| (edges[from][to], format!("`{from}` needs `{to}`")));
-        report.push(at_each(NO_CYCLE.error(title), places).help(
+        report.push(label_origins(NO_CYCLE_RULE.error(title), places).help(
             "remove one of these dependencies, or add `.optional()` to the value if its component can work without it",
         ));
     }
@@ -57,7 +57,7 @@ type Edges<'v> = BTreeMap<&'v Name, BTreeMap<&'v Name, &'v Origin>>;
 
 /// The needs between components. A component that needs an endpoint that is reached by role also needs the balancer in
 /// front of it. Needs of a component for itself are left out.
-fn needs_of<'v>(view: &'v View<'_>) -> Edges<'v> {
+fn dependency_edges<'v>(view: &'v View<'_>) -> Edges<'v> {
     let mut fronts: BTreeMap<&EndpointRef, Vec<&Name>> = BTreeMap::new();
     for (component, declaration) in &view.declared {
         for front in &declaration.fronts {
@@ -69,8 +69,8 @@ fn needs_of<'v>(view: &'v View<'_>) -> Edges<'v> {
     for (component, declaration) in &view.declared {
         let name = name_of(*component);
         for need in declaration.required_needs() {
-            let in_front = fronts.get(&need.endpoint).into_iter().flatten().copied();
-            let targets = std::iter::once(&need.endpoint.component).chain(in_front);
+            let proxies = fronts.get(&need.endpoint).into_iter().flatten().copied();
+            let targets = std::iter::once(&need.endpoint.component).chain(proxies);
             for target in targets.filter(|target| *target != name) {
                 let needed = edges.entry(name).or_default();
                 needed.entry(target).or_insert(&need.origin);
@@ -81,7 +81,7 @@ fn needs_of<'v>(view: &'v View<'_>) -> Edges<'v> {
 }
 
 /// The shortest path from a component back to itself, without the repeated start.
-fn shortest_circle<'v>(edges: &Edges<'v>, start: &'v Name) -> Option<Vec<&'v Name>> {
+fn shortest_cycle<'v>(edges: &Edges<'v>, start: &'v Name) -> Option<Vec<&'v Name>> {
     let mut came_from: BTreeMap<&Name, &'v Name> = BTreeMap::new();
     let mut queue = VecDeque::from([start]);
     while let Some(at) = queue.pop_front() {

@@ -4,9 +4,9 @@ use crate::component::{Check, Rule, View};
 use crate::literal::{Image, Name};
 use crate::model::Inventory;
 use crate::report::{Origin, Report, nearest};
-use crate::versions::usual_pin;
+use crate::versions::default_pin;
 
-pub(in crate::check) const IMAGES: Rule = Rule {
+pub(in crate::check) const IMAGES_RULE: Rule = Rule {
     code: "L0404",
     ensures: "Ensure the inventory pins the image of every component, and the image exists.",
     explain: r#"A component runs the image that is set with `.image(images::…)`, or else the one that `spec/images.toml` lists under
@@ -18,10 +18,10 @@ in 2025 and are no longer updated, and `your-org` is a placeholder that was neve
 
 Add a line to `spec/images.toml`, as the finding prints it for each built-in product, and pin it with a digest for production."#,
     source: "patroni/patroni issue 416; bitnami/containers issue 83267",
-    check: Check::Described(images),
+    check: Check::Described(check_images),
 };
 
-fn images(view: &View<'_>, report: &mut Report) {
+fn check_images(view: &View<'_>, report: &mut Report) {
     let inventory = &view.cluster.inventory;
     for (component, declaration) in &view.declared {
         let meta = component.meta();
@@ -30,11 +30,13 @@ fn images(view: &View<'_>, report: &mut Report) {
         let mut groups = declaration.groups.iter();
         let runs_own = groups.any(|group| group.image.is_none() && !group.on_host);
         match (&meta.image, declaration.image) {
-            (Some(set), _) => pinned(inventory, set.value.name(), name, &set.origin, report),
-            (None, Some(product)) => pinned(inventory, product, name, &meta.name.origin, report),
+            (Some(set), _) => check_pinned(inventory, set.value.name(), name, &set.origin, report),
+            (None, Some(product)) => {
+                check_pinned(inventory, product, name, &meta.name.origin, report)
+            }
             (None, None) if !runs_own => {}
             (None, None) => report.push(
-                IMAGES
+                IMAGES_RULE
                     .error(format!("`{name}` has no image"))
                     .primary(
                         meta.name.origin.clone(),
@@ -45,7 +47,7 @@ fn images(view: &View<'_>, report: &mut Report) {
         }
         for group in &declaration.groups {
             if let Some(custom_image) = group.image {
-                pinned(
+                check_pinned(
                     inventory,
                     custom_image,
                     &group.name,
@@ -58,7 +60,7 @@ fn images(view: &View<'_>, report: &mut Report) {
 }
 
 /// Reports an image that the inventory does not pin, or that cannot be used.
-fn pinned(
+fn check_pinned(
     inventory: &Inventory,
     wanted: &str,
     runner: &Name,
@@ -68,20 +70,21 @@ fn pinned(
     let runs = format!("`{runner}` runs it");
     let Some(pin) = inventory.image(wanted) else {
         let known = inventory.images().iter().map(|pin| pin.name.as_str());
-        let line = format!("{wanted} = \"{}\"", usual_pin(wanted).unwrap_or("…"));
-        let help = match nearest(wanted, known).filter(|meant| is_misspelt(wanted, meant)) {
-            Some(meant) => format!(
-                "add `{line}` to `spec/images.toml`, or use `{meant}`, which is pinned there"
+        let line = format!("{wanted} = \"{}\"", default_pin(wanted).unwrap_or("…"));
+        let help = match nearest(wanted, known).filter(|suggestion| is_misspelt(wanted, suggestion))
+        {
+            Some(suggestion) => format!(
+                "add `{line}` to `spec/images.toml`, or use `{suggestion}`, which is pinned there"
             ),
             None => format!("add `{line}` to `spec/images.toml`"),
         };
-        let finding = IMAGES.error(format!("image `{wanted}` is not pinned"));
+        let finding = IMAGES_RULE.error(format!("image `{wanted}` is not pinned"));
         report.push(finding.primary(origin.clone(), runs).help(help));
         return;
     };
-    if let Some(why) = useless(&pin.written) {
+    if let Some(why) = unusable_reason(&pin.written) {
         report.push(
-            IMAGES
+            IMAGES_RULE
                 .error(format!("image {} cannot be used", pin.written))
                 .primary(pin.origin.clone(), why)
                 .secondary(origin.clone(), runs)
@@ -91,14 +94,14 @@ fn pinned(
 }
 
 /// `nats-exporter` is close to `node-exporter` as a whole, but one word differs, and so does the program.
-fn is_misspelt(wanted: &str, meant: &str) -> bool {
-    let mut words = wanted.split('-').zip(meant.split('-'));
-    let has_same_words = wanted.matches('-').count() == meant.matches('-').count();
+fn is_misspelt(wanted: &str, suggestion: &str) -> bool {
+    let mut words = wanted.split('-').zip(suggestion.split('-'));
+    let has_same_words = wanted.matches('-').count() == suggestion.matches('-').count();
     !has_same_words || words.all(|(one, other)| one == other || nearest(one, [other]).is_some())
 }
 
 /// The reason why an image cannot be used, if it is known to be unusable.
-fn useless(image: &Image) -> Option<&'static str> {
+fn unusable_reason(image: &Image) -> Option<&'static str> {
     let repository = image.repository();
     let path = match image.registry() {
         Some(registry) => repository[registry.len()..].trim_start_matches('/'),

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use crate::component::{Check, Declaration, Group, GroupMember, Rule, View, name_of};
 use crate::literal::Name;
-use crate::plan::missing;
+use crate::plan::missing_from;
 use crate::report::Report;
 
-pub(in crate::check) const DECLARED: Rule = Rule {
+pub(in crate::check) const SELF_REFERENCE_RULE: Rule = Rule {
     code: "L0407",
     ensures: "Ensure a component's endpoints, needs, peers and survival rules refer to its own groups, ports and members.",
     explain: r"Checks, flows, firewalls and the loss analysis are computed from a component's declaration. An endpoint of
@@ -16,15 +16,15 @@ hold, or always holds.
 
 This is a mistake in the code of a component, not in a description. Compare the names in its `declare`.",
     source: "the meaning of a declaration",
-    check: Check::Described(declared),
+    check: Check::Described(check_self_references),
 };
 
-fn declared(view: &View<'_>, report: &mut Report) {
+fn check_self_references(view: &View<'_>, report: &mut Report) {
     for (component, declaration) in &view.declared {
         let name = name_of(*component);
-        for why in misfits(declaration) {
+        for why in dangling_references(declaration) {
             report.push(
-                DECLARED
+                SELF_REFERENCE_RULE
                     .error(format!("`{name}` declares {why}"))
                     .primary(
                         component.meta().name.origin.clone(),
@@ -37,7 +37,7 @@ fn declared(view: &View<'_>, report: &mut Report) {
 }
 
 /// The references in a declaration to parts of the component that do not exist.
-fn misfits(declaration: &Declaration) -> BTreeSet<String> {
+fn dangling_references(declaration: &Declaration) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     let has_port = |group: &Group, port: &str| {
         let has = |member: &GroupMember| member.ports.iter().any(|known| known.name == port);
@@ -60,9 +60,12 @@ fn misfits(declaration: &Declaration) -> BTreeSet<String> {
         }
     }
     for front in &declaration.fronts {
-        let behind = &front.endpoint;
+        let backend = &front.endpoint;
         listens(
-            format!("a front of `{}` of `{}`", behind.endpoint, behind.component),
+            format!(
+                "a front of `{}` of `{}`",
+                backend.endpoint, backend.component
+            ),
             &front.group,
             &front.port,
         );
@@ -83,10 +86,12 @@ fn misfits(declaration: &Declaration) -> BTreeSet<String> {
     }
     let members = declaration.groups.iter().flat_map(|group| &group.members);
     let counted = declaration.survival.iter().flat_map(|rule| &rule.of);
-    let unknown = missing(counted, members.map(|member| &member.name));
+    let unknown = missing_from(counted, members.map(|member| &member.name));
     for survival in &declaration.survival {
-        if let Some(stranger) = survival.of.iter().find(|member| unknown.contains(member)) {
-            found.insert(format!("a survival rule with unknown member `{stranger}`"));
+        if let Some(unknown_member) = survival.of.iter().find(|member| unknown.contains(member)) {
+            found.insert(format!(
+                "a survival rule with unknown member `{unknown_member}`"
+            ));
         }
     }
     found

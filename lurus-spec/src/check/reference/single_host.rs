@@ -1,10 +1,10 @@
 //! Checks that a value with one host stands for one address.
 
 use crate::component::{Check, Component, EndpointRef, Part, ProxyChoice, Rule, View, name_of};
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::report::Report;
 
-pub(in crate::check) const SINGLE: Rule = Rule {
+pub(in crate::check) const SINGLE_HOST_RULE: Rule = Rule {
     code: "L0419",
     ensures: "Ensure a component that takes a host and a port apart reaches the endpoint at a single address.",
     explain: r"`pg.primary().host()` is one host. A client that has a load balancer on its own host uses that one, and does not depend on any other
@@ -13,10 +13,10 @@ host. A client without one has to know all of them: with only the first, it woul
 Run the load balancer on each host of the client. Clients of NATS and Redis Cluster have to know every server, so pass them the list,
 such as `nats.servers()`, and the login apart.",
     source: "the meaning of the claim `survives(…)`",
-    check: Check::Described(single),
+    check: Check::Described(check_single_host),
 };
 
-fn single(view: &View<'_>, report: &mut Report) {
+fn check_single_host(view: &View<'_>, report: &mut Report) {
     for (component, declaration) in &view.declared {
         let needs = declaration.needs.iter();
         for need in needs.filter(|need| splits_address(*component, &need.endpoint)) {
@@ -31,10 +31,10 @@ fn single(view: &View<'_>, report: &mut Report) {
                 ),
                 Some(ProxyChoice::Remote {
                     entry_point,
-                    unserved,
+                    unserved_hosts,
                     nearest,
                 }) => {
-                    let hosts = listed(unserved.iter().map(|host| host.name()));
+                    let hosts = format_list(unserved_hosts.iter().map(|host| host.name()));
                     (
                         entry_point.group,
                         format!("run `{}` on {hosts} too", nearest.group.name),
@@ -45,7 +45,7 @@ fn single(view: &View<'_>, report: &mut Report) {
             let (count, group) = (servers.members.len(), &servers.name);
             let why = format!("it has to know all {count} members of `{group}`");
             report.push(
-                SINGLE
+                SINGLE_HOST_RULE
                     .error(format!(
                         "`{name}` has no single host and port for `{store}`"
                     ))

@@ -1,21 +1,21 @@
 //! Who can connect to which port, with which login and encryption.
 
-use super::Deployed;
+use super::DeployedComponent;
 use crate::component::{Cluster, Endpoint, EndpointRef, ServedBy, Transport};
-use crate::guarantees::{CLUSTER, Fact, HOST, Kind, Verb, Writer, source};
+use crate::guarantees::{CLUSTER_SUBJECT, Fact, HOST_PREFIX, Kind, Verb, Writer, format_source};
 use crate::plan::{ExternalClients, Ingress};
 
-pub(super) fn of_cluster(cluster: &Cluster, facts: &mut Vec<Fact>) {
-    let mut writer = Writer::new(facts, CLUSTER, Kind::Reach);
+pub(super) fn add_cluster_facts(cluster: &Cluster, facts: &mut Vec<Fact>) {
+    let mut writer = Writer::new(facts, CLUSTER_SUBJECT, Kind::Reach);
     if cluster.operators.is_empty() {
         writer.allows("SSH from anyone");
     }
     for network in &cluster.operators {
-        let from = source(network.value);
+        let from = format_source(network.value);
         writer.allows(&format!("SSH from {from}"));
         writer.allows(&format!("access to stores and monitoring from {from}"));
     }
-    for network in &cluster.trusted {
+    for network in &cluster.trusted_networks {
         writer.allows(&format!("plaintext on network {}", network.value.name()));
     }
     for network in &cluster.trusts_public {
@@ -29,7 +29,7 @@ pub(super) fn of_cluster(cluster: &Cluster, facts: &mut Vec<Fact>) {
         Writer::new(facts, &component.value, Kind::Reach).allows("plaintext to its stores");
     }
     for host in cluster.inventory.hosts() {
-        let mut writer = Writer::new(facts, format!("{HOST}{}", host.name), Kind::Reach);
+        let mut writer = Writer::new(facts, format!("{HOST_PREFIX}{}", host.name), Kind::Reach);
         writer.notes(&format!("SSH port = {}", host.ssh_port()));
         if !host.public_addresses().is_empty() {
             writer.allows("a public address");
@@ -41,14 +41,18 @@ pub(super) fn of_cluster(cluster: &Cluster, facts: &mut Vec<Fact>) {
     }
 }
 
-pub(super) fn add(one: &Deployed<'_>, all: &[Deployed<'_>], facts: &mut Vec<Fact>) {
+pub(super) fn add_facts(
+    one: &DeployedComponent<'_>,
+    all: &[DeployedComponent<'_>],
+    facts: &mut Vec<Fact>,
+) {
     let mut writer = Writer::new(facts, one.name, Kind::Reach);
-    protections(one, &mut writer);
-    connections(one, all, &mut writer);
+    add_protections(one, &mut writer);
+    add_connections(one, all, &mut writer);
     for workload in one.workloads() {
         let openings = one.plan.ingress.iter();
         for opening in openings.filter(|opening| opening.group == workload.name) {
-            opened(one, all, opening, &mut writer);
+            add_open_networks(one, all, opening, &mut writer);
         }
         if !one.plan.operators.is_empty() {
             for port in &workload.published {
@@ -58,9 +62,9 @@ pub(super) fn add(one: &Deployed<'_>, all: &[Deployed<'_>], facts: &mut Vec<Fact
     }
 }
 
-fn protections(one: &Deployed<'_>, writer: &mut Writer<'_>) {
+fn add_protections(one: &DeployedComponent<'_>, writer: &mut Writer<'_>) {
     let encryption = one.plan.encryption(one.name);
-    if encryption.is_used() {
+    if encryption.clients_use_tls() {
         writer.ensures("TLS");
     }
     if !encryption.allows_plain() {
@@ -89,7 +93,11 @@ fn protections(one: &Deployed<'_>, writer: &mut Writer<'_>) {
 }
 
 /// They stand with the client, so that a new service adds lines at one place only.
-fn connections(one: &Deployed<'_>, all: &[Deployed<'_>], writer: &mut Writer<'_>) {
+fn add_connections(
+    one: &DeployedComponent<'_>,
+    all: &[DeployedComponent<'_>],
+    writer: &mut Writer<'_>,
+) {
     for need in &one.declaration.needs {
         let Some((server, endpoint)) = find(all, &need.endpoint) else {
             continue;
@@ -105,7 +113,12 @@ fn connections(one: &Deployed<'_>, all: &[Deployed<'_>], writer: &mut Writer<'_>
     }
 }
 
-fn opened(one: &Deployed<'_>, all: &[Deployed<'_>], opening: &Ingress, writer: &mut Writer<'_>) {
+fn add_open_networks(
+    one: &DeployedComponent<'_>,
+    all: &[DeployedComponent<'_>],
+    opening: &Ingress,
+    writer: &mut Writer<'_>,
+) {
     let Ingress { group, port, from } = opening;
     let mut fronts = one.declaration.fronts.iter();
     let endpoint = match fronts.find(|front| &front.group == group && &front.port == port) {
@@ -117,7 +130,7 @@ fn opened(one: &Deployed<'_>, all: &[Deployed<'_>], opening: &Ingress, writer: &
     };
     let from = match from {
         ExternalClients::Anyone => "anyone".to_owned(),
-        ExternalClients::Network(network) => source(*network),
+        ExternalClients::Network(network) => format_source(*network),
     };
     let first = one.plan.workload(group).and_then(|it| it.members.first());
     let number = first.and_then(|member| member.port(port));
@@ -133,9 +146,9 @@ fn opened(one: &Deployed<'_>, all: &[Deployed<'_>], opening: &Ingress, writer: &
 }
 
 fn find<'a>(
-    all: &'a [Deployed<'a>],
+    all: &'a [DeployedComponent<'a>],
     wanted: &EndpointRef,
-) -> Option<(&'a Deployed<'a>, &'a Endpoint)> {
+) -> Option<(&'a DeployedComponent<'a>, &'a Endpoint)> {
     let server = all.iter().find(|one| *one.name == wanted.component)?;
     Some((server, server.declaration.endpoint(&wanted.endpoint)?))
 }

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use crate::component::{Checked, Cluster, Component, Declaration, name_of};
 use crate::file_tree::{File, FileTree, TreePath, header};
-use crate::guarantees::{CLUSTER, Fact, Guarantees, Kind, NAME, Writer};
+use crate::guarantees::{CLUSTER_SUBJECT, Fact, Guarantees, Kind, NAME, Writer};
 use crate::literal::Name;
 use crate::plan::{Plan, Workload};
 use crate::product::BUILT_IN;
@@ -22,7 +22,7 @@ use crate::report::Report;
 use crate::settings::Record;
 
 /// A component in the first production plan that has it.
-struct Deployed<'a> {
+struct DeployedComponent<'a> {
     name: &'a Name,
     component: &'a dyn Component,
     declaration: &'a Declaration,
@@ -30,7 +30,7 @@ struct Deployed<'a> {
     plan: &'a Plan,
 }
 
-impl Deployed<'_> {
+impl DeployedComponent<'_> {
     fn is_built_in(&self) -> bool {
         let kind = self.component.kind();
         BUILT_IN.iter().any(|product| product.manual.kind == kind)
@@ -52,7 +52,7 @@ pub(super) fn derive(
     let deployed = checked.components.iter().filter_map(|&component| {
         let name = name_of(component);
         let mut plans = plans.iter().copied();
-        Some(Deployed {
+        Some(DeployedComponent {
             name,
             component,
             declaration: checked.declarations.get(name)?.as_ref(),
@@ -60,36 +60,39 @@ pub(super) fn derive(
             plan: plans.find(|plan| plan.settings.contains_key(name))?,
         })
     });
-    let all: Vec<Deployed<'_>> = deployed.collect();
-    let mut facts = of_products(plans);
-    connectivity::of_cluster(checked.cluster, &mut facts);
+    let all: Vec<DeployedComponent<'_>> = deployed.collect();
+    let mut facts = product_facts(plans);
+    connectivity::add_cluster_facts(checked.cluster, &mut facts);
     if let Some(size) = checked.cluster.journal_size() {
         let text = format!("journal size >= {size}");
-        Writer::new(&mut facts, CLUSTER, Kind::Durability).ensures(&text);
+        Writer::new(&mut facts, CLUSTER_SUBJECT, Kind::Durability).ensures(&text);
     }
-    failures::survival(checked, &all, &mut facts);
+    failures::add_survival_facts(checked, &all, &mut facts);
     warnings::add_rules(checked.cluster, &mut facts);
-    privilege::of_keys(checked.cluster, &mut facts);
-    let is_monitored = all.iter().any(|one| one.component.collects());
+    privilege::add_key_facts(checked.cluster, &mut facts);
+    let is_monitored = all.iter().any(|one| one.component.collects_metrics());
     for one in &all {
-        connectivity::add(one, &all, &mut facts);
-        sites::add(one, &all, &mut facts);
-        privilege::add(one, &mut facts);
-        failures::recovery(checked, one, &mut facts);
+        connectivity::add_facts(one, &all, &mut facts);
+        sites::add_facts(one, &all, &mut facts);
+        privilege::add_facts(one, &mut facts);
+        failures::add_recovery_facts(checked, one, &mut facts);
         if is_monitored {
-            alerting::add(one, &mut facts);
+            alerting::add_facts(one, &mut facts);
         }
     }
-    Guarantees::derived(facts, warnings::titled(checked.cluster, record, found))
+    Guarantees::derived(
+        facts,
+        warnings::titled_facts(checked.cluster, record, found),
+    )
 }
 
 /// A later target adds only what is about components that the earlier ones lack.
-fn of_products(plans: &[&Plan]) -> Vec<Fact> {
+fn product_facts(plans: &[&Plan]) -> Vec<Fact> {
     let mut facts = Vec::new();
     let mut known: BTreeSet<&str> = BTreeSet::new();
     for plan in plans {
         for fact in &plan.facts {
-            let component = fact.subject().split('/').next().unwrap_or(CLUSTER);
+            let component = fact.subject().split('/').next().unwrap_or(CLUSTER_SUBJECT);
             if !known.contains(component) {
                 facts.push(fact.clone());
             }

@@ -2,35 +2,35 @@
 
 use std::collections::BTreeSet;
 
-use super::Deployed;
+use super::DeployedComponent;
 use crate::component::Cluster;
-use crate::guarantees::{Fact, Kind, REPOSITORY, Verb, Writer};
+use crate::guarantees::{Fact, Kind, REPOSITORY_PREFIX, Verb, Writer};
 use crate::literal::SecretName;
 use crate::plan::Workload;
 
-pub(super) fn add(one: &Deployed<'_>, facts: &mut Vec<Fact>) {
+pub(super) fn add_facts(one: &DeployedComponent<'_>, facts: &mut Vec<Fact>) {
     let mut writer = Writer::new(facts, one.name, Kind::Privilege);
     for workload in one.workloads() {
-        container(one, workload, &mut writer);
-        mounts(one, workload, &mut writer);
+        add_container_facts(one, workload, &mut writer);
+        add_mount_facts(one, workload, &mut writer);
     }
     if one.declaration.groups.iter().any(|group| group.on_host) {
         writer.allows("a program outside any container");
     }
-    secrets(one, &mut writer);
+    add_secret_facts(one, &mut writer);
     // In a diff, another account's image looks like a new tag. A subject of its own lets an exporter go without a weakening.
     for workload in one.workloads().filter(|workload| workload.build.is_none()) {
         let subject = match &workload.name == one.name {
             true => one.name.to_string(),
             false => format!("{}/{}", one.name, workload.name),
         };
-        let repository = format!("{REPOSITORY}{}", workload.image.repository());
+        let repository = format!("{REPOSITORY_PREFIX}{}", workload.image.repository());
         Writer::new(facts, subject, Kind::Privilege).ensures(&repository);
     }
 }
 
 /// Each key is a subject, so that it can be removed with its protection.
-pub(super) fn of_keys(cluster: &Cluster, facts: &mut Vec<Fact>) {
+pub(super) fn add_key_facts(cluster: &Cluster, facts: &mut Vec<Fact>) {
     for (name, key) in &cluster.keys {
         let mut writer = Writer::new(facts, format!("key:{name}"), Kind::Durability);
         match key.is_rotated {
@@ -40,7 +40,7 @@ pub(super) fn of_keys(cluster: &Cluster, facts: &mut Vec<Fact>) {
     }
 }
 
-fn container(one: &Deployed<'_>, workload: &Workload, writer: &mut Writer<'_>) {
+fn add_container_facts(one: &DeployedComponent<'_>, workload: &Workload, writer: &mut Writer<'_>) {
     let user = workload.user.as_deref();
     match user.and_then(|user| user.split(':').next()) {
         Some("0" | "root") => writer.allows("running as root"),
@@ -63,7 +63,7 @@ fn container(one: &Deployed<'_>, workload: &Workload, writer: &mut Writer<'_>) {
     }
 }
 
-fn mounts(one: &Deployed<'_>, workload: &Workload, writer: &mut Writer<'_>) {
+fn add_mount_facts(one: &DeployedComponent<'_>, workload: &Workload, writer: &mut Writer<'_>) {
     let container = &workload.container;
     for mount in &workload.host_paths {
         writer.allows(&format!("reading host path {}", mount.path));
@@ -95,11 +95,11 @@ fn mounts(one: &Deployed<'_>, workload: &Workload, writer: &mut Writer<'_>) {
     }
 }
 
-fn secrets(one: &Deployed<'_>, writer: &mut Writer<'_>) {
-    let held = one.workloads().flat_map(Workload::secrets);
-    let held: BTreeSet<&SecretName> = held.map(|(name, _)| name).collect();
+fn add_secret_facts(one: &DeployedComponent<'_>, writer: &mut Writer<'_>) {
+    let held_secrets = one.workloads().flat_map(Workload::secrets);
+    let held_secrets: BTreeSet<&SecretName> = held_secrets.map(|(name, _)| name).collect();
     for secret in &one.plan.secrets {
-        if &secret.owner != one.name && !held.contains(&secret.name) {
+        if &secret.owner != one.name && !held_secrets.contains(&secret.name) {
             continue;
         }
         // Products exchange secrets to do their job, as a store does with its backups.

@@ -3,7 +3,7 @@
 use crate::check::check_view;
 use crate::compile::planned;
 use crate::component::View;
-use crate::fixture::{APP, DATA, NODES, SIX, inventory_with, six};
+use crate::fixture::{APP, DATA, NODES, SIX_NODES, inventory_with, six_host_inventory};
 use crate::guarantees::Guarantees;
 use crate::model::RuleFile;
 use crate::plan::checked;
@@ -12,7 +12,7 @@ use crate::settings::Record;
 use crate::targets::hosts::Hosts;
 
 /// Each edit, with a part of a weakening that it causes, and whether undoing it is harmless.
-const WEAKENING: &str = "\
+const WEAKENING_EDITS: &str = "\
 webhook host | receiver oncall = https://other.example.net | no
 webhook path | receiver oncall = | no
 critical only | no longer ensures receiver oncall gets warning alerts | yes
@@ -63,7 +63,7 @@ no backups | pg no longer ensures backups | yes
 eviction | cache no longer ensures that keys without a TTL | yes
 max age | nats/USAGE ensures age limit >= 5m (was unlimited) | yes";
 
-const HARMLESS: [&str; 11] = [
+const HARMLESS_EDITS: [&str; 11] = [
     "shorter route list",
     "service",
     "no worker",
@@ -77,11 +77,11 @@ const HARMLESS: [&str; 11] = [
     "new secret",
 ];
 
-const INVISIBLE: [&str; 5] = ["image", "variable", "memory", "order", "subject"];
+const INVISIBLE_EDITS: [&str; 5] = ["image", "variable", "memory", "order", "subject"];
 
 fn site(edit: &str) -> Cluster {
     let count = if edit == "host" { 4 } else { 3 };
-    let all = six();
+    let all = six_host_inventory();
     let hosts = all.hosts()[..count].iter().cloned();
     let mut hosts = Vec::from_iter(hosts.map(|host| host.open_port(checked("51820/udp"))));
     if edit == "open port" {
@@ -150,7 +150,7 @@ fn add_monitoring(cluster: &mut Cluster, edit: &str) {
 }
 
 fn add_applications(cluster: &mut Cluster, edit: &str, dsn: Value, mut loss: Loss) -> Loss {
-    let hosts = &SIX[..cluster.inventory.hosts().len()];
+    let hosts = &SIX_NODES[..cluster.inventory.hosts().len()];
     let service = |name: &'static str, port: &'static str| {
         let service = Service::new(name, ImageRef::new("app")).on(hosts.iter().copied());
         service.port("http", port).readiness(Check::http("/"))
@@ -264,7 +264,7 @@ fn described(edit: &str) -> Cluster {
         "database" => pg.database("more"),
         _ => pg,
     });
-    let hosts = &SIX[..cluster.inventory.hosts().len()];
+    let hosts = &SIX_NODES[..cluster.inventory.hosts().len()];
     cluster.add(
         HaProxy::new("haproxy")
             .on(hosts.iter().copied())
@@ -333,7 +333,7 @@ fn guarantees(edit: &str) -> Result<Guarantees, String> {
     Ok(derived)
 }
 
-fn weakened(before: &Guarantees, after: &Guarantees) -> Vec<String> {
+fn weakenings(before: &Guarantees, after: &Guarantees) -> Vec<String> {
     let changes = after.changes_since(before).into_iter();
     let weaker = changes.filter(|change| change.weakens);
     weaker.map(|change| change.to_string()).collect()
@@ -343,12 +343,12 @@ fn weakened(before: &Guarantees, after: &Guarantees) -> Vec<String> {
 fn harmful_edits_weaken() {
     let before = guarantees("").unwrap();
     let mut problems = Vec::new();
-    for row in WEAKENING.lines() {
+    for row in WEAKENING_EDITS.lines() {
         let cells: Vec<&str> = row.split(" | ").collect();
         match guarantees(cells[0]) {
             Err(why) => problems.push(why),
             Ok(after) => {
-                let (done, undone) = (weakened(&before, &after), weakened(&after, &before));
+                let (done, undone) = (weakenings(&before, &after), weakenings(&after, &before));
                 let is_named = done.iter().any(|line| line.contains(cells[1]));
                 if !is_named || undone.is_empty() != (cells[2] == "yes") {
                     problems.push(format!("{row}: {done:#?}, undone: {undone:#?}"));
@@ -363,14 +363,14 @@ fn harmful_edits_weaken() {
 fn harmless_edits_weaken_nothing_and_releases_change_nothing() {
     let before = guarantees("").unwrap();
     let mut problems = Vec::new();
-    for edit in HARMLESS.into_iter().chain(INVISIBLE) {
+    for edit in HARMLESS_EDITS.into_iter().chain(INVISIBLE_EDITS) {
         match guarantees(edit) {
             Err(why) => problems.push(why),
             Ok(after) => {
-                let weaker = weakened(&before, &after);
+                let weaker = weakenings(&before, &after);
                 if !weaker.is_empty() {
                     problems.push(format!("{edit}: {weaker:#?}"));
-                } else if (after == before) != INVISIBLE.contains(&edit) {
+                } else if (after == before) != INVISIBLE_EDITS.contains(&edit) {
                     problems.push(format!("{edit}: {:#?}", after.changes_since(&before)));
                 }
             }
@@ -435,7 +435,7 @@ fn a_second_accepted_warning_has_its_own_title() {
 fn a_renamed_service_weakens_nothing() {
     let (before, after) = (guarantees("").unwrap(), guarantees("renamed").unwrap());
     assert_eq!(
-        [weakened(&before, &after), weakened(&after, &before)].concat(),
+        [weakenings(&before, &after), weakenings(&after, &before)].concat(),
         [""; 0]
     );
 }
@@ -462,9 +462,9 @@ pg warning: allows warning L1412 as accepted"#;
         .any(|new| line.contains(new))
     });
     let previous = Guarantees::parse(&(Vec::from_iter(same).join("\n") + FORMER));
-    assert_eq!(weakened(&previous, &now), [""; 0]);
+    assert_eq!(weakenings(&previous, &now), [""; 0]);
     assert_ne!(
-        weakened(&previous, &guarantees("no login").unwrap()),
+        weakenings(&previous, &guarantees("no login").unwrap()),
         [""; 0]
     );
 }

@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::accepted::custom_rules;
-use crate::check::{accept, all_rules, findings_by_component};
+use crate::check::{all_rules, findings_by_component, remove_accepted};
 use crate::component::Cluster;
-use crate::guarantees::warning::{ACCEPTED, STATED};
-use crate::guarantees::{CLUSTER, Fact, Kind, Verb, Writer};
+use crate::guarantees::warning::{ACCEPTED_MARKER, STATED_NOTE};
+use crate::guarantees::{CLUSTER_SUBJECT, Fact, Kind, Verb, Writer};
 use crate::literal::Name;
 use crate::report::{Code, Diagnostic, Report};
 use crate::settings::Record;
 use crate::settings::locations::PathsByOrigin;
 
 pub(super) fn add_rules(cluster: &Cluster, facts: &mut Vec<Fact>) {
-    let mut writer = Writer::new(facts, CLUSTER, Kind::Warning);
+    let mut writer = Writer::new(facts, CLUSTER_SUBJECT, Kind::Warning);
     for rule in cluster.team_rules() {
         writer.add(Verb::Ensures, &format!("rule {}", rule.code), rule.ensures);
     }
@@ -23,7 +23,11 @@ pub(super) fn add_rules(cluster: &Cluster, facts: &mut Vec<Fact>) {
 }
 
 /// A fact for each warning, with the title of its finding.
-pub(super) fn titled(cluster: &Cluster, record: &Record, found: &Report) -> BTreeMap<Fact, String> {
+pub(super) fn titled_facts(
+    cluster: &Cluster,
+    record: &Record,
+    found: &Report,
+) -> BTreeMap<Fact, String> {
     let mut titled = BTreeMap::new();
     if found.is_empty() {
         return titled;
@@ -31,7 +35,7 @@ pub(super) fn titled(cluster: &Cluster, record: &Record, found: &Report) -> BTre
     let mut rules = all_rules();
     rules.extend(custom_rules(cluster));
     let places = PathsByOrigin::of(record);
-    let (left, acceptances) = accept(cluster, found.clone());
+    let (left, acceptances) = remove_accepted(cluster, found.clone());
     let accepted = acceptances
         .iter()
         .map(|one| (&one.warnings, Some(one.accepted.reason.as_str())));
@@ -40,7 +44,7 @@ pub(super) fn titled(cluster: &Cluster, record: &Record, found: &Report) -> BTre
     for (warnings, reason) in accepted.chain([(&left, None)]) {
         for (component, finding) in findings_by_component(cluster, warnings) {
             let code = finding.code.map_or("", Code::as_str);
-            let subject = component.map_or(CLUSTER, Name::as_str);
+            let subject = component.map_or(CLUSTER_SUBJECT, Name::as_str);
             let key = (
                 subject,
                 code,
@@ -65,7 +69,7 @@ pub(super) fn titled(cluster: &Cluster, record: &Record, found: &Report) -> BTre
             } else {
                 String::new()
             };
-            let acceptance = reason.map_or("", |_| ACCEPTED);
+            let acceptance = reason.map_or("", |_| ACCEPTED_MARKER);
             let text = format!("warning {code}{setting}{number}{acceptance}");
             let remark = reason.or(rule.map(|rule| rule.ensures)).unwrap_or_default();
             let fact = Fact::new(subject, Kind::Warning, verb, &text).remark(remark);
@@ -76,7 +80,7 @@ pub(super) fn titled(cluster: &Cluster, record: &Record, found: &Report) -> BTre
 }
 
 fn verb(finding: &Diagnostic) -> Verb {
-    match finding.notes.iter().any(|note| note == STATED) {
+    match finding.notes.iter().any(|note| note == STATED_NOTE) {
         true => Verb::Notes,
         false => Verb::Allows,
     }

@@ -13,7 +13,8 @@ use crate::component::{
 use crate::literal::{HostName, Ip, Name, Port, SecretName};
 use crate::model::Meta;
 use crate::plan::{
-    Ask, ExternalServer, FallbackProxies, Member, PlatformService, PortName, Role, Symbol, sorted,
+    Ask, ExternalServer, FallbackProxies, Member, PlatformService, PortName, Role, Symbol,
+    sorted_unique,
 };
 
 /// The address of a member, as its peers and clients use it.
@@ -89,7 +90,7 @@ impl<'a> Lowering<'a> {
         Peer {
             name: member.name.clone(),
             address: self
-                .any_instance(group)
+                .any_instance_name(group)
                 .unwrap_or_else(|| self.platform.address(self.site.identity(), group, member)),
             port: member
                 .port(port)
@@ -119,16 +120,17 @@ impl<'a> Lowering<'a> {
 
     /// The addresses that move between hosts and route to this group, sorted. The group must listen on them too. Empty
     /// on a target that does not set up hosts.
-    pub fn floating(&self, group: &Name) -> Vec<Ip> {
+    pub fn floating_addresses(&self, group: &Name) -> Vec<Ip> {
         let all = self.declarations.values();
-        let all = all.flat_map(|declaration| &declaration.floating);
-        let here = all.filter(|floating| self.platform.sets_up_hosts() && &floating.group == group);
-        sorted(here.map(|floating| floating.ip))
+        let all = all.flat_map(|declaration| &declaration.floating_addresses);
+        let group_addresses =
+            all.filter(|floating| self.platform.sets_up_hosts() && &floating.group == group);
+        sorted_unique(group_addresses.map(|floating| floating.ip))
     }
 
     /// Whether a host of the component has a public address, on which an edge must listen too: see [`Symbol::IfPublic`].
     /// False on a target that does not set up hosts.
-    pub(crate) fn has_public(&self, meta: &Meta) -> bool {
+    pub(crate) fn has_public_address(&self, meta: &Meta) -> bool {
         let mut hosts = meta.hosts().iter().filter_map(|host| self.site.host(*host));
         self.platform.sets_up_hosts()
             && hosts.any(|host| !self.site.inventory.bound_addresses(&host.name).is_empty())
@@ -142,7 +144,7 @@ impl<'a> Lowering<'a> {
 
     /// The host of a member, if the member cannot move to another host on this target.
     pub(crate) fn host_of<'m>(&self, member: &'m Member) -> Option<&'m HostName> {
-        (member.of_host || !self.platform.moves_members()).then_some(&member.host)
+        (member.is_host_bound || !self.platform.moves_members()).then_some(&member.host)
     }
 
     /// The declaration of an endpoint.
@@ -154,7 +156,7 @@ impl<'a> Lowering<'a> {
 
     /// The login for an endpoint: its own, or that of the endpoint to which it forwards its clients.
     pub fn login(&self, endpoint: &EndpointRef) -> Option<&'a Login> {
-        self.last(endpoint)?.login.as_ref()
+        self.final_endpoint(endpoint)?.login.as_ref()
     }
 
     /// The [token](crate::component::Group::token) that a group requires.
@@ -164,16 +166,16 @@ impl<'a> Lowering<'a> {
 
     /// The login of this user for an endpoint, found as in [`Lowering::login`].
     pub(crate) fn login_of(&self, endpoint: &EndpointRef, user: &str) -> Option<&'a Login> {
-        let last = self.last(endpoint)?;
+        let last = self.final_endpoint(endpoint)?;
         let mut logins = last.login.iter().chain(&last.logins);
         logins.find(|login| login.user == user)
     }
 
     /// The endpoint itself, or the one to which it forwards its clients.
-    fn last(&self, endpoint: &EndpointRef) -> Option<&'a Endpoint> {
+    fn final_endpoint(&self, endpoint: &EndpointRef) -> Option<&'a Endpoint> {
         let found = self.endpoint(endpoint)?;
         // In a chain, `behind` has to name the last endpoint.
-        match &found.behind {
+        match &found.backend {
             None => Some(found),
             Some(behind) => self.endpoint(behind),
         }
@@ -181,19 +183,19 @@ impl<'a> Lowering<'a> {
 
     /// True when the value of a secret comes from outside, so that it may be any text. A component declares this for
     /// its own secrets. A secret without a component belongs to an outside service.
-    pub(crate) fn is_provided(&self, secret: &SecretName) -> bool {
+    pub(crate) fn is_external_secret(&self, secret: &SecretName) -> bool {
         let owner = self.declarations.owner_of_secret(secret);
         owner.is_none_or(|owner| owner.given.contains_key(secret))
     }
 
     /// The endpoint that answers requests to this endpoint with this path prefix: the endpoint itself, or the one at
     /// the end of the forwarding chain. `None` if nothing answers them.
-    pub(crate) fn answering<'e>(
+    pub(crate) fn answering_endpoint<'e>(
         &'e self,
         endpoint: &'e EndpointRef,
         path: &str,
     ) -> Option<&'e EndpointRef> {
-        let onward_routes = &self.endpoint(endpoint)?.hands_on;
+        let onward_routes = &self.endpoint(endpoint)?.forwarded_routes;
         if onward_routes.is_empty() {
             return Some(endpoint);
         }
@@ -201,7 +203,7 @@ impl<'a> Lowering<'a> {
             .iter()
             .filter(|onward_route| path.starts_with(&onward_route.path));
         // The checks reject needs that form a circle, so this recursion ends.
-        self.answering(
+        self.answering_endpoint(
             &fitting
                 .max_by_key(|onward_route| onward_route.path.len())?
                 .to,
@@ -234,7 +236,7 @@ impl<'a> Lowering<'a> {
             }
         });
         roles
-            .filter(|_| self.site.does(PlatformService::Balancing))
+            .filter(|_| self.site.platform_provides(PlatformService::Balancing))
             .collect()
     }
 
@@ -255,7 +257,11 @@ impl<'a> Lowering<'a> {
 
     /// The destination when `consumer` uses an endpoint. Clients that know every member get all of them. Otherwise
     /// clients use the member, proxy or agent on their own host, if each of the consumer's hosts has one, and any member if not.
-    pub fn reached(&self, consumer: &Name, endpoint: &EndpointRef) -> Option<ResolvedEndpoint<'a>> {
+    pub fn resolve_endpoint(
+        &self,
+        consumer: &Name,
+        endpoint: &EndpointRef,
+    ) -> Option<ResolvedEndpoint<'a>> {
         match resolve(self.declarations, endpoint)? {
             Entry::Group { .. } => {}
             Entry::Role { group, role } => {
@@ -265,12 +271,12 @@ impl<'a> Lowering<'a> {
             Entry::External(remote) => return Some(ResolvedEndpoint::External(remote)),
         }
         let connection_path = self.connection_path(consumer, endpoint)?;
-        let entrance = &connection_path.entry_points()[0];
-        let group = &entrance.group.name;
+        let entry_point = &connection_path.entry_points()[0];
+        let group = &entry_point.group.name;
         let port = port_for(
             self.declarations,
             endpoint,
-            entrance,
+            entry_point,
             self.is_plaintext_only(consumer),
         );
         Some(match connection_path {
@@ -293,7 +299,7 @@ impl<'a> Lowering<'a> {
 
     /// The groups that targets need for [`Symbol::Beside`], where the hosts of a client have different ones.
     pub(crate) fn fallback_proxies(&self) -> FallbackProxies {
-        let mut stand_ins = BTreeMap::new();
+        let mut fallbacks = BTreeMap::new();
         for declaration in self.declarations.values() {
             for need in &declaration.needs {
                 let (client, endpoint) = (declaration.group(&need.group), &need.endpoint);
@@ -310,18 +316,18 @@ impl<'a> Lowering<'a> {
                     named,
                     self.is_plaintext_only(&need.group),
                 );
-                stand_ins.insert(
+                fallbacks.insert(
                     (named.group.name.clone(), port.to_string()),
                     others.map(|other| other.group.name.clone()).collect(),
                 );
             }
         }
-        FallbackProxies(stand_ins)
+        FallbackProxies(fallbacks)
     }
 
-    /// [`Lowering::reached`] as `address:port`.
+    /// [`Lowering::resolve_endpoint`] as `address:port`.
     pub fn addresses(&self, consumer: &Name, endpoint: &EndpointRef) -> Vec<String> {
-        match self.reached(consumer, endpoint) {
+        match self.resolve_endpoint(consumer, endpoint) {
             None => Vec::new(),
             Some(ResolvedEndpoint::Colocated { group, port }) => {
                 vec![Symbol::Beside(group.clone(), port.clone()).token()]
@@ -335,7 +341,7 @@ impl<'a> Lowering<'a> {
     /// The HTTP path on which members of a group report at this port whether they are ready; `None` if readiness is
     /// checked in another way.
     pub fn readiness(&self, group: &Name, port: &str) -> Option<&'a str> {
-        let ready = self.declarations.group(group)?.ready.as_ref()?;
+        let ready = self.declarations.group(group)?.readiness.as_ref()?;
         match &ready.check {
             Ask::Http(path) => (ready.port == port).then_some(path),
             Ask::Tcp => None,
@@ -350,7 +356,7 @@ impl<'a> Lowering<'a> {
 
     /// The shell command that sends a signal such as `HUP` to a member's program. Unlike [`Cost::signal`](crate::plan::Cost::signal),
     /// it works on every target for a workload with an init process.
-    pub fn kill(&self, signal: &str) -> String {
+    pub fn kill_command(&self, signal: &str) -> String {
         format!("kill -{signal} {}", self.platform.main_process())
     }
 }
@@ -399,10 +405,10 @@ pub(crate) fn resolve<'a>(
 pub(super) fn port_for<'a>(
     declarations: &'a Declarations,
     endpoint: &EndpointRef,
-    entrance: &EntryPoint<'a>,
+    entry_point: &EntryPoint<'a>,
     is_plain: bool,
 ) -> &'a PortName {
     let found = declarations[&endpoint.component].endpoint(&endpoint.endpoint);
     let plain = found.and_then(|found| found.plaintext_port.as_ref());
-    plain.filter(|_| is_plain).unwrap_or(entrance.port)
+    plain.filter(|_| is_plain).unwrap_or(entry_point.port)
 }

@@ -3,21 +3,21 @@
 use crate::component::Lowering;
 use crate::component::monitoring::ObserverTarget;
 use crate::literal::Name;
-use crate::plan::{Delegated, Role, RoleHolder};
+use crate::plan::{PlatformDelegation, Role, RoleHolder};
 
 impl Lowering<'_> {
-    pub(crate) fn delegated(&self) -> Delegated {
+    pub(crate) fn delegated(&self) -> PlatformDelegation {
         let groups = self.members.keys();
-        let certificates = |is_left: bool| {
+        let certificates = |is_delegated: bool| {
             let edges = self.http.iter();
             edges
-                .filter(|(name, _)| self.site.platform_provided(name).is_some() == is_left)
+                .filter(|(name, _)| self.site.platform_provided(name).is_some() == is_delegated)
                 .flat_map(|(_, http)| &http.acme)
                 .flat_map(|acme| acme.certificates.clone())
                 .collect()
         };
-        Delegated {
-            interchangeable: groups
+        PlatformDelegation {
+            interchangeable_apps: groups
                 .filter(|group| self.is_interchangeable(group))
                 .cloned()
                 .collect(),
@@ -32,7 +32,10 @@ impl Lowering<'_> {
             .http
             .get(group)
             .is_some_and(|declaration| declaration.is_stateless);
-        if !self.platform.moves_members() || !is_stateless || self.pinned.contains(group) {
+        if !self.platform.moves_members()
+            || !is_stateless
+            || self.stable_address_groups.contains(group)
+        {
             return false;
         }
         // A single worker may be a scheduler, of which two must never run.
@@ -45,21 +48,21 @@ impl Lowering<'_> {
                 declaration.group == *caller && declaration.scope == ObserverTarget::Metrics
             })
         };
-        let mut arriving = self.flows.iter().filter(|flow| flow.to == *group);
+        let mut inbound = self.flows.iter().filter(|flow| flow.to == *group);
         !is_lone_worker
-            && arriving.all(|flow| self.is_application(&flow.from) || scrapes(&flow.from))
+            && inbound.all(|flow| self.is_application(&flow.from) || scrapes(&flow.from))
     }
 
     /// The name that leads to any instance of an interchangeable application.
-    pub(super) fn any_instance(&self, group: &Name) -> Option<String> {
+    pub(super) fn any_instance_name(&self, group: &Name) -> Option<String> {
         self.is_interchangeable(group)
-            .then(|| self.name_of_all(group, "any"))?
+            .then(|| self.all_members_name(group, "any"))?
     }
 
     /// The name that resolves to each ready instance of an application, if the platform has one.
-    pub(crate) fn ready_instances(&self, group: &Name) -> Option<String> {
+    pub(crate) fn ready_instances_name(&self, group: &Name) -> Option<String> {
         let serves = !self.declaration(group)?.group(group)?.task;
-        (serves && self.is_application(group)).then(|| self.name_of_all(group, "ready"))?
+        (serves && self.is_application(group)).then(|| self.all_members_name(group, "ready"))?
     }
 
     fn is_application(&self, group: &Name) -> bool {
@@ -68,7 +71,7 @@ impl Lowering<'_> {
             .is_some_and(|declaration| declaration.is_application)
     }
 
-    fn name_of_all(&self, group: &Name, role: &'static str) -> Option<String> {
+    fn all_members_name(&self, group: &Name, role: &'static str) -> Option<String> {
         let role = Role {
             name: role.into(),
             port: role.into(),

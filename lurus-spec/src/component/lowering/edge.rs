@@ -26,7 +26,8 @@ impl Lowering<'_> {
         let options = declaration.map(|declaration| &declaration.edge_options);
         let served = |name: &ServedName| plan::ServedName {
             name: name.name.clone(),
-            below: declaration.is_some_and(|item| item.edge_below.contains(&name.name)),
+            includes_subdomains: declaration
+                .is_some_and(|item| item.wildcard_names.contains(&name.name)),
             certificate: name.certificate.clone(),
             routes: self.routes(name, absent),
             redirect: options.and_then(|item| item.redirects.get(&name.name).cloned()),
@@ -38,7 +39,7 @@ impl Lowering<'_> {
             http: edge.http,
             https: edge.https,
             names: edge.names.iter().map(served).collect(),
-            tries: edge.tries,
+            max_attempts: edge.tries,
             drain: edge.drain,
             hsts: edge.hsts,
             access: options.map_or_default(|item| item.access.clone()),
@@ -52,26 +53,28 @@ impl Lowering<'_> {
             let mut all = absent.values();
             all.any(|declaration| declaration.edge_options.sticky.contains(to))
         };
-        let routes = stepped(edge_routes, absent).into_iter().map(|route| Route {
-            to: match route.to {
-                Some(endpoint) => match resolve(self.declarations, endpoint) {
-                    Some(Entry::Group { group, port }) => Destination::Group {
-                        group: group.clone(),
-                        port: port.clone(),
+        let routes = bypass_absent_proxies(edge_routes, absent)
+            .into_iter()
+            .map(|route| Route {
+                to: match route.to {
+                    Some(endpoint) => match resolve(self.declarations, endpoint) {
+                        Some(Entry::Group { group, port }) => Destination::Group {
+                            group: group.clone(),
+                            port: port.clone(),
+                        },
+                        Some(Entry::External(remote)) => Destination::External(remote.clone()),
+                        // Any member can serve users, so a route cannot lead to a role.
+                        Some(Entry::Role { .. }) | None => {
+                            Destination::Unrouted(endpoint.component.clone())
+                        }
                     },
-                    Some(Entry::External(remote)) => Destination::External(remote.clone()),
-                    // Any member can serve users, so a route cannot lead to a role.
-                    Some(Entry::Role { .. }) | None => {
-                        Destination::Unrouted(endpoint.component.clone())
-                    }
+                    None => Destination::Unrouted(route.source_route.to.component.clone()),
                 },
-                None => Destination::Unrouted(route.source_route.to.component.clone()),
-            },
-            sticky: route.to.is_some_and(is_sticky),
-            path: route.path.to_owned(),
-            idle_timeout: route.source_route.idle_timeout.value,
-            origin: route.source_route.origin.clone(),
-        });
+                sticky: route.to.is_some_and(is_sticky),
+                path: route.path.to_owned(),
+                idle_timeout: route.source_route.idle_timeout.value,
+                origin: route.source_route.origin.clone(),
+            });
         routes.collect()
     }
 }
@@ -98,29 +101,35 @@ impl<'a> PrefixRoute<'a> {
 
 /// Replaces routes to forwarding components that are absent with routes to the endpoints behind them. The longest
 /// matching path still wins, and each request still reaches the same endpoint.
-fn stepped<'a>(mut ways: Vec<PrefixRoute<'a>>, absent: &'a Declarations) -> Vec<PrefixRoute<'a>> {
-    let handing = |route: &PrefixRoute<'a>| -> Option<&'a [ForwardedRoute]> {
+fn bypass_absent_proxies<'a>(
+    mut ways: Vec<PrefixRoute<'a>>,
+    absent: &'a Declarations,
+) -> Vec<PrefixRoute<'a>> {
+    let forwarded_routes_of = |route: &PrefixRoute<'a>| -> Option<&'a [ForwardedRoute]> {
         let to = route.to?;
         let endpoint = absent.get(&to.component)?.endpoint(&to.endpoint)?;
-        (!endpoint.hands_on.is_empty()).then_some(endpoint.hands_on.as_slice())
+        (!endpoint.forwarded_routes.is_empty()).then_some(endpoint.forwarded_routes.as_slice())
     };
     // The checks reject needs that form a circle, so each round comes closer to the end.
-    while let Some(place) = ways.iter().position(|route| handing(route).is_some()) {
+    while let Some(place) = ways
+        .iter()
+        .position(|route| forwarded_routes_of(route).is_some())
+    {
         let route = ways.remove(place);
-        let further = handing(&route).unwrap_or_default();
+        let onward_routes = forwarded_routes_of(&route).unwrap_or_default();
         // Requests that another route of the name matches first never arrive here.
-        let taken = |path: &str| {
+        let is_taken = |path: &str| {
             ways.iter()
                 .any(|other| other.path.len() > route.path.len() && path.starts_with(other.path))
         };
-        let whole = further
+        let whole = onward_routes
             .iter()
             .filter(|next| route.path.starts_with(&next.path))
             .max_by_key(|next| next.path.len());
-        let parts = further.iter().filter(|next| {
+        let parts = onward_routes.iter().filter(|next| {
             next.path.len() > route.path.len()
                 && next.path.starts_with(route.path)
-                && !taken(&next.path)
+                && !is_taken(&next.path)
         });
         let mut replaced = vec![PrefixRoute {
             to: whole.map(|next| &next.to),

@@ -10,7 +10,7 @@ use crate::component::{
 };
 use crate::literal::{Cidr, Name};
 use crate::model::HostRef;
-use crate::plan::{Egress, EgressNetwork, ExternalClients, Flow, PortName, sorted};
+use crate::plan::{Egress, EgressNetwork, ExternalClients, Flow, PortName, sorted_unique};
 
 impl Lowering<'_> {
     /// All flows, sorted.
@@ -38,14 +38,14 @@ impl Lowering<'_> {
             }
         });
         let calls = all().flat_map(|declaration| &declaration.calls);
-        sorted(connected.chain(calls.filter_map(OutboundConnection::egress)))
+        sorted_unique(connected.chain(calls.filter_map(OutboundConnection::egress)))
     }
 
     /// Connections from groups to networks outside the cluster, sorted.
     pub(crate) fn egress_networks(&self) -> Vec<EgressNetwork> {
         let all = self.declarations.values();
         let calls = all.flat_map(|declaration| &declaration.calls);
-        sorted(calls.filter_map(OutboundConnection::egress_network))
+        sorted_unique(calls.filter_map(OutboundConnection::egress_network))
     }
 
     /// The networks from which clients connect to a port of a group, sorted. An access list must allow them.
@@ -64,11 +64,11 @@ impl Lowering<'_> {
     }
 
     /// The networks outside the cluster whose people and programs may connect to a port of a group, sorted.
-    pub(crate) fn outside_sources(&self, group: &Name, port: &str) -> Vec<Cidr> {
+    pub(crate) fn external_sources(&self, group: &Name, port: &str) -> Vec<Cidr> {
         let all = self.declarations.values();
         let ingress = all.flat_map(|declaration| &declaration.ingress);
         let openings = ingress.filter(|opening| &opening.group == group && opening.port == port);
-        sorted(openings.filter_map(|opening| match &opening.from {
+        sorted_unique(openings.filter_map(|opening| match &opening.from {
             ExternalClients::Network(network) => Some(*network),
             ExternalClients::Anyone => None,
         }))
@@ -83,8 +83,8 @@ impl Lowering<'_> {
     ) -> Vec<Cidr> {
         let members = self.members(group).iter();
         let networks: BTreeSet<&Name> = members.map(|member| &member.network).collect();
-        let arriving = self.arriving.get(group).into_iter().flatten();
-        let flows = arriving.map(|index| &self.flows[*index]);
+        let inbound = self.inbound_flows.get(group).into_iter().flatten();
+        let flows = inbound.map(|index| &self.flows[*index]);
         let mut sources = Vec::new();
         for flow in flows.filter(|flow| flow.port == port && wanted(&flow.from)) {
             for member in self.members(&flow.from) {
@@ -95,7 +95,7 @@ impl Lowering<'_> {
                 sources.extend(networks.iter().map(from));
             }
         }
-        sorted(sources)
+        sorted_unique(sources)
     }
 }
 
@@ -115,11 +115,14 @@ pub(crate) fn flows_of(declarations: &Declarations) -> Vec<Flow> {
             .iter()
             .filter(|need| by_a_host(&need.group))
         {
-            if let Some(entrance) = entry_points(declarations, &need.endpoint).first()
-                && let group = &entrance.group.name
-                && declaration.floating.iter().any(|item| item.group == *group)
+            if let Some(entry_point) = entry_points(declarations, &need.endpoint).first()
+                && let group = &entry_point.group.name
+                && declaration
+                    .floating_addresses
+                    .iter()
+                    .any(|item| item.group == *group)
             {
-                let port = port_for(declarations, &need.endpoint, entrance, true);
+                let port = port_for(declarations, &need.endpoint, entry_point, true);
                 flows.extend([Flow::new(group, group, port)]);
             }
         }
@@ -132,13 +135,13 @@ pub(crate) fn flows_of(declarations: &Declarations) -> Vec<Flow> {
             // The first entrance stays open in any case. Load balancers use it, and so do clients that have not restarted yet
             // when a rollout gives their hosts a proxy of their own.
             let all = entry_points(declarations, &need.endpoint);
-            for entrance in connection_path
+            for entry_point in connection_path
                 .iter()
                 .flat_map(ProxyChoice::entry_points)
                 .chain(all.first())
             {
-                let port = port_for(declarations, &need.endpoint, entrance, is_plain);
-                flows.insert(Flow::new(&need.group, &entrance.group.name, port));
+                let port = port_for(declarations, &need.endpoint, entry_point, is_plain);
+                flows.insert(Flow::new(&need.group, &entry_point.group.name, port));
             }
             // The platform routes the client to a member, and the client connects to that member.
             if let Some(Entry::Role { group, role }) = resolve(declarations, &need.endpoint) {
@@ -148,15 +151,17 @@ pub(crate) fn flows_of(declarations: &Declarations) -> Vec<Flow> {
     }
     for declaration in declarations.values() {
         for metrics in &declaration.metrics {
-            let asked = metrics.probe_target.iter();
-            flows.extend(asked.map(|asked| Flow::new(&metrics.group, &asked.group, &asked.port)));
+            let probe_targets = metrics.probe_target.iter();
+            flows.extend(probe_targets.map(|probe_targets| {
+                Flow::new(&metrics.group, &probe_targets.group, &probe_targets.port)
+            }));
         }
         for observer in &declaration.observers {
-            let seen = observed(declarations, &observer.scope).into_iter();
+            let seen = observed_ports(declarations, &observer.scope).into_iter();
             let same_host_only = observer.scope == ObserverTarget::Readiness;
             let item = hosts_of(declarations, &observer.group);
-            let near = |to: &Name| !item.is_disjoint(&hosts_of(declarations, to));
-            let seen = seen.filter(|(to, _)| !same_host_only || near(to));
+            let shares_host = |to: &Name| !item.is_disjoint(&hosts_of(declarations, to));
+            let seen = seen.filter(|(to, _)| !same_host_only || shares_host(to));
             flows.extend(seen.map(|(to, port)| Flow {
                 same_host_only,
                 ..Flow::new(&observer.group, to, port)
@@ -167,10 +172,10 @@ pub(crate) fn flows_of(declarations: &Declarations) -> Vec<Flow> {
     for (group, twins) in
         groups.flat_map(|group| group.twin_ports.iter().map(move |twins| (group, twins)))
     {
-        let arriving = flows
+        let inbound = flows
             .iter()
             .filter(|flow| flow.to == group.name && twins.contains(&flow.port));
-        let both: Vec<Flow> = arriving
+        let both: Vec<Flow> = inbound
             .flat_map(|flow| {
                 twins.clone().map(|port| Flow {
                     port,
@@ -188,7 +193,7 @@ fn hosts_of(declarations: &Declarations, group: &Name) -> BTreeSet<HostRef> {
 }
 
 /// The groups and ports that an observer connects to.
-fn observed<'a>(
+fn observed_ports<'a>(
     declarations: &'a Declarations,
     sees: &ObserverTarget,
 ) -> Vec<(&'a Name, &'a PortName)> {
@@ -200,7 +205,7 @@ fn observed<'a>(
             .collect(),
         ObserverTarget::Readiness => all
             .flat_map(|other| &other.groups)
-            .filter_map(|group| Some((&group.name, &group.ready.as_ref()?.port)))
+            .filter_map(|group| Some((&group.name, &group.readiness.as_ref()?.port)))
             .collect(),
         ObserverTarget::Endpoint(endpoint) => match resolve(declarations, endpoint) {
             Some(Entry::Group { group, port }) => vec![(group, port)],

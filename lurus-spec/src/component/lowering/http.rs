@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::component::{EndpointRef, HttpSite, Lowering};
 use crate::literal::{DomainName, Name};
-use crate::plan::{DeniedPath, ServedDetails, sorted};
+use crate::plan::{DeniedPath, ServedDetails, sorted_unique};
 
 impl Lowering<'_> {
     /// The headers with which an application is probed: those that it gets from its edge. Empty for other components.
@@ -20,7 +20,10 @@ impl Lowering<'_> {
 
     /// The paths that a site refuses: those that it or a proxy behind it denies, and, at a public name, those of metrics.
     pub(crate) fn denied_paths(&self, site: &HttpSite) -> Vec<DeniedPath> {
-        let ends = self.ends(site).into_iter().filter(|_| site.name.is_some());
+        let ends = self
+            .final_endpoints(site)
+            .into_iter()
+            .filter(|_| site.name.is_some());
         let groups = ends.filter_map(|endpoint| Some(self.endpoint(endpoint)?.group()?.0));
         let groups = BTreeSet::from_iter(groups).into_iter();
         let metrics = groups.filter_map(|group| self.metrics.get(group)).flatten();
@@ -32,10 +35,10 @@ impl Lowering<'_> {
             !is_meant && groups.any(|group| group == (&metrics.group, &metrics.port))
         });
         let public = public.map(|metrics| metrics.path.trim_end_matches('/').to_owned());
-        let own = site.denied.iter().cloned().map(DeniedPath::Prefix);
+        let own = site.denied_prefixes.iter().cloned().map(DeniedPath::Prefix);
         let behind = site.prefix_routes().flat_map(|route| {
-            let further = self.proxy(&route.to).into_iter();
-            let denied = further.flat_map(|proxy| self.denied_paths(proxy));
+            let next_proxy = self.proxy_site(&route.to).into_iter();
+            let denied = next_proxy.flat_map(|proxy| self.denied_paths(proxy));
             denied.filter_map(|(DeniedPath::Exact(path) | DeniedPath::Prefix(path))| {
                 let path = if route.path.starts_with(&path) {
                     route.path.clone()
@@ -45,7 +48,7 @@ impl Lowering<'_> {
                 (site.route(&path)?.to == route.to).then_some(DeniedPath::Prefix(path))
             })
         });
-        sorted(public.map(DeniedPath::Exact).chain(own).chain(behind))
+        sorted_unique(public.map(DeniedPath::Exact).chain(own).chain(behind))
     }
 
     /// The details of every public name.
@@ -62,7 +65,7 @@ impl Lowering<'_> {
             let details = ServedDetails {
                 compresses: proxy.compresses,
                 acme: proxy.acme.clone(),
-                denied: self.denied_paths(site),
+                denied_paths: self.denied_paths(site),
                 assets: assets.map(|route| route.origin.clone()).collect(),
                 proxy_only_settings: site.proxy_only_settings.clone(),
             };
@@ -75,7 +78,7 @@ impl Lowering<'_> {
     pub(super) fn first_public_names(&self) -> BTreeMap<Name, DomainName> {
         let mut names = BTreeMap::new();
         for (name, site) in self.public_sites() {
-            for end in self.ends(site) {
+            for end in self.final_endpoints(site) {
                 let first = names.entry(end.component.clone());
                 first.or_insert_with(|| name.clone());
             }
@@ -89,16 +92,16 @@ impl Lowering<'_> {
     }
 
     /// The routes behind an endpoint, if it belongs to a proxy. The checks refuse proxies that form a circle.
-    fn proxy(&self, endpoint: &EndpointRef) -> Option<&HttpSite> {
+    fn proxy_site(&self, endpoint: &EndpointRef) -> Option<&HttpSite> {
         let mut sites = self.http.get(&endpoint.component)?.sites.iter();
         sites.find(|site| site.name.is_none())
     }
 
     /// The endpoints at which the routes of a site end, behind all proxies.
-    fn ends<'s>(&'s self, site: &'s HttpSite) -> Vec<&'s EndpointRef> {
+    fn final_endpoints<'s>(&'s self, site: &'s HttpSite) -> Vec<&'s EndpointRef> {
         let routes = site.routes.iter();
-        let each = routes.flat_map(|route| match self.proxy(&route.to) {
-            Some(proxy) => self.ends(proxy),
+        let each = routes.flat_map(|route| match self.proxy_site(&route.to) {
+            Some(proxy) => self.final_endpoints(proxy),
             None => vec![&route.to],
         });
         each.collect()
@@ -107,7 +110,7 @@ impl Lowering<'_> {
     /// The endpoints that may answer a request.
     fn destinations<'s>(&'s self, site: &'s HttpSite, path: &str) -> Vec<&'s EndpointRef> {
         let routes = site.candidates(path).into_iter();
-        let each = routes.flat_map(|route| match self.proxy(&route.to) {
+        let each = routes.flat_map(|route| match self.proxy_site(&route.to) {
             Some(proxy) => self.destinations(proxy, path),
             None => vec![&route.to],
         });

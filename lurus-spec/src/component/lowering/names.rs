@@ -22,7 +22,7 @@ impl Lowering<'_> {
         consumer: &Name,
         endpoint: &EndpointRef,
     ) -> Option<(String, String)> {
-        Some(match self.reached(consumer, endpoint)? {
+        Some(match self.resolve_endpoint(consumer, endpoint)? {
             ResolvedEndpoint::Colocated { group, port } => (
                 Symbol::BesideAddress(group.clone(), port.clone()).token(),
                 Symbol::BesidePort(group.clone(), port.clone()).token(),
@@ -40,12 +40,12 @@ impl Lowering<'_> {
 
     /// [`Lowering::addresses`] with host names; `None` if the consumer verifies no certificate of the cluster there, or if the
     /// target has no such names.
-    pub(crate) fn named(
+    pub(crate) fn named_servers(
         &self,
         consumer: &Name,
         endpoint: &EndpointRef,
     ) -> Option<Vec<NamedServer>> {
-        if !self.transport(consumer, endpoint).is_of_cluster() {
+        if !self.transport(consumer, endpoint).uses_cluster_ca() {
             return None;
         }
         let connection_path = self.connection_path(consumer, endpoint)?;
@@ -55,7 +55,7 @@ impl Lowering<'_> {
             self.platform.host_name(host, &member.network)
         };
         let names: Vec<String> = members.iter().map(name).collect::<Option<_>>()?;
-        match self.reached(consumer, endpoint)? {
+        match self.resolve_endpoint(consumer, endpoint)? {
             ResolvedEndpoint::Colocated { group, port } => {
                 // All members of a group listen on the same network.
                 let network = &members.first()?.network;

@@ -2,15 +2,17 @@
 
 use crate::component::{Endpoint, EndpointRef, Lowering, Speaks, Transport};
 use crate::literal::Name;
-use crate::plan::{Cost, ServerCertificate, Tls, sorted};
+use crate::plan::{Cost, ServerCertificate, Tls, sorted_unique};
 
 impl Lowering<'_> {
     /// How the members of a group protect their traffic to an endpoint.
     pub(crate) fn transport(&self, consumer: &Name, endpoint: &EndpointRef) -> Transport {
-        let passed = self.endpoint(endpoint).and_then(Endpoint::passes_on);
-        match self.endpoint(passed.unwrap_or(endpoint)) {
+        let passthrough = self
+            .endpoint(endpoint)
+            .and_then(Endpoint::passthrough_backend);
+        match self.endpoint(passthrough.unwrap_or(endpoint)) {
             Some(found)
-                if !(found.transport.is_of_cluster() && self.is_plaintext_only(consumer)) =>
+                if !(found.transport.uses_cluster_ca() && self.is_plaintext_only(consumer)) =>
             {
                 found.transport.clone()
             }
@@ -26,7 +28,7 @@ impl Lowering<'_> {
 
     /// The files of a group that asks the members of all components, with the cost of a new CA. It has them one step before
     /// any port needs them.
-    pub(crate) fn observing(&self, trust: Cost) -> Option<Tls> {
+    pub(crate) fn observer_tls(&self, trust: Cost) -> Option<Tls> {
         let mut all = self.declarations.keys();
         let is_served = all.any(|component| self.site.encryption(component).is_served());
         is_served.then(|| Tls::client(trust))
@@ -34,10 +36,12 @@ impl Lowering<'_> {
 
     /// The files of a group that serves TLS, for [`Workload::tls`](crate::plan::Workload::tls), with the costs of a new certificate
     /// and of a new CA. While its component serves none, those of a client if it is one.
-    pub fn certified(&self, group: &Name, renewal: Cost, trust: Cost) -> Option<Tls> {
+    pub fn certified(&self, group: &Name, renewal_cost: Cost, trust: Cost) -> Option<Tls> {
         let (component, declaration) = self.declarations.owner_of_group(group)?;
         if !self.site.encryption(component).is_served() {
-            return self.trusting(component, group).map(|_| Tls::client(trust));
+            return self
+                .client_tls(component, group)
+                .map(|_| Tls::client(trust));
         }
         let fronts = self.declarations.values().flat_map(|other| &other.fronts);
         let fronts = fronts.map(|front| (&front.group, &front.endpoint));
@@ -45,31 +49,32 @@ impl Lowering<'_> {
             .declarations
             .values()
             .flat_map(|other| &other.endpoints);
-        let balanced = balanced.filter_map(|item| Some((item.group()?.0, item.passes_on()?)));
+        let balanced =
+            balanced.filter_map(|item| Some((item.group()?.0, item.passthrough_backend()?)));
         let fronts = fronts.chain(balanced).filter(|(_, endpoint)| {
             let served = self.endpoint(endpoint).and_then(Endpoint::group);
             served.is_some_and(|(served, _)| served == group)
         });
         let serves = ServerCertificate {
-            renewal,
-            fronts: sorted(fronts.map(|(front, _)| front.clone())),
+            renewal_cost,
+            passthrough_proxies: sorted_unique(fronts.map(|(front, _)| front.clone())),
             names: Vec::new(),
-            advertises: false,
+            advertises_peers: false,
             ports: declaration.group(group)?.tls_ports.clone(),
             other_ports: Vec::new(),
         };
         Some(Tls {
             trust,
-            serves: Some(serves),
+            server_certificate: Some(serves),
         })
     }
 
     /// The files of a group that speaks TLS to the members of its own component, or to an endpoint that it needs.
-    pub(super) fn trusting(&self, component: &Name, group: &Name) -> Option<Tls> {
+    pub(super) fn client_tls(&self, component: &Name, group: &Name) -> Option<Tls> {
         let needs = self.declaration(component)?.needs.iter();
         let mut needs = needs.filter(|need| &need.group == group);
-        let verifies = self.site.encryption(component).is_used()
-            || needs.any(|need| self.transport(group, &need.endpoint).is_of_cluster());
+        let verifies = self.site.encryption(component).clients_use_tls()
+            || needs.any(|need| self.transport(group, &need.endpoint).uses_cluster_ca());
         verifies.then(|| Tls::client(Cost::Restart))
     }
 

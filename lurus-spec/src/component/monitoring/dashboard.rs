@@ -3,7 +3,7 @@
 //! In: expressions over one job, and how to display them. Out: the same expressions with the job's name filled in. This
 //! module knows no dashboard program.
 
-use crate::component::monitoring::rules::over;
+use crate::component::monitoring::rules::fill_job_placeholders;
 use crate::literal::Name;
 use crate::report::Origin;
 
@@ -83,8 +83,8 @@ impl Dashboard {
     pub fn over(mut self, job: &Name, panels: impl IntoIterator<Item = Panel>) -> Self {
         self.panels.extend(panels.into_iter().map(|mut panel| {
             for (expression, legend) in &mut panel.queries {
-                *expression = over(job, expression);
-                *legend = over(job, legend);
+                *expression = fill_job_placeholders(job, expression);
+                *legend = fill_job_placeholders(job, legend);
             }
             panel
         }));

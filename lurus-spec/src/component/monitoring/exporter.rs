@@ -11,16 +11,16 @@ use crate::model::{HostRef, Meta, Setting};
 use crate::plan::Resources;
 
 /// The name of the port on which an exporter publishes its metrics.
-pub(crate) const EXPORTED: &str = "metrics";
+pub(crate) const METRICS_PORT_NAME: &str = "metrics";
 
 /// The memory limit of an exporter, which stores nothing.
-const MEMORY: Size = Size::mib(64);
+const EXPORTER_MEMORY: Size = Size::mib(64);
 
 /// Places one exporter on each of these hosts. `image` is the name of its image in the inventory.
 ///
 /// Exporters that query the server beside them need the hosts in the order of the servers: the n-th exporter then belongs to
 /// the n-th server, wherever both run, and one command fits all of them.
-pub fn exporters(
+pub fn place_exporters(
     meta: &Meta,
     site: &Site<'_>,
     group: &Name,
@@ -31,17 +31,17 @@ pub fn exporters(
     let (port, origin) = port.into_parts();
     let mut known = BTreeSet::new();
     let hosts = hosts.into_iter().filter(|host| known.insert(*host));
-    let ports = [(EXPORTED.into(), port, origin)];
+    let ports = [(METRICS_PORT_NAME.into(), port, origin)];
     Group {
         image: Some(image),
         ..Group::new(
             group.clone(),
-            place_sidecars(meta, site, group, hosts, MEMORY, &ports),
+            place_sidecars(meta, site, group, hosts, EXPORTER_MEMORY, &ports),
         )
     }
 }
 
-/// The resource limits of an exporter from [`exporters`].
+/// The resource limits of an exporter from [`place_exporters`].
 pub fn exporter_resources(meta: &Meta) -> Resources {
-    Resources::memory(MEMORY, meta.name.origin.clone())
+    Resources::memory(EXPORTER_MEMORY, meta.name.origin.clone())
 }

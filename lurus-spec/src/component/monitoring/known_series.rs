@@ -6,52 +6,52 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::component::monitoring::{CustomRule, CustomRuleKind, MetricCatalog, Metrics};
 use crate::component::{Declaration, Declarations, Site, View};
 use crate::literal::Name;
-use crate::promql::{MatchOp, Query, Selector, read};
+use crate::promql::{MatchOp, Query, Selector, parse};
 
 /// Jobs by name, the series that every target has, and the series that rules record.
 pub(crate) struct KnownSeries<'v> {
     pub(crate) jobs: BTreeMap<&'v str, &'v Metrics>,
-    pub(crate) every: MetricCatalog,
-    pub(crate) recorded: BTreeSet<&'v str>,
+    pub(crate) automatic_series: MetricCatalog,
+    pub(crate) recorded_series: BTreeSet<&'v str>,
 }
 
 impl<'v> KnownSeries<'v> {
     pub(crate) fn of(declared: impl Iterator<Item = &'v Declaration>) -> Self {
         let mut jobs: BTreeMap<&str, &Metrics> = BTreeMap::new();
-        let mut recorded: BTreeSet<&str> = BTreeSet::new();
+        let mut recorded_series: BTreeSet<&str> = BTreeSet::new();
         for declaration in declared {
             for metrics in &declaration.metrics {
                 jobs.insert(metrics.job.as_str(), metrics);
             }
             let recordings = declaration.rule_groups.iter();
             let recordings = recordings.flat_map(|group| &group.recordings);
-            recorded.extend(recordings.map(|recording| recording.record.as_str()));
+            recorded_series.extend(recordings.map(|recording| recording.record.as_str()));
             let rules = declaration.custom_rules();
-            let by_team = rules.filter(|rule| rule.kind == CustomRuleKind::Recording);
-            recorded.extend(by_team.map(|rule| rule.name.value.as_str()));
+            let custom_recordings = rules.filter(|rule| rule.kind == CustomRuleKind::Recording);
+            recorded_series.extend(custom_recordings.map(|rule| rule.name.value.as_str()));
         }
         Self {
             jobs,
-            every: MetricCatalog::OF_EVERY_TARGET,
-            recorded,
+            automatic_series: MetricCatalog::AUTOMATIC_SERIES,
+            recorded_series,
         }
     }
 
     /// True when a selector can match something. If it names several jobs, one existing job is enough.
-    pub(crate) fn has(&self, selector: &Selector) -> bool {
+    pub(crate) fn can_match(&self, selector: &Selector) -> bool {
         let named = jobs_of(selector);
         let is_job = |(job, _): &(&str, usize)| self.jobs.contains_key(job);
         named.is_none_or(|named| named.iter().any(is_job))
             && selector
-                .series()
+                .series_name()
                 .is_none_or(|series| self.exports(series, &self.matching_jobs(selector)))
     }
 
     /// True when one of these jobs exports a series, a rule records it, or the collector adds it for every target.
     pub(crate) fn exports(&self, series: &str, jobs: &[&Metrics]) -> bool {
         let mut jobs = jobs.iter();
-        self.recorded.contains(series)
-            || self.every.family(series).is_some()
+        self.recorded_series.contains(series)
+            || self.automatic_series.family(series).is_some()
             || jobs.any(|metrics| metrics.catalog.family(series).is_some())
     }
 
@@ -77,7 +77,7 @@ pub(crate) fn unmatched_rules<'v>(
     let declared = || declarations.values().map(|declaration| &**declaration);
     let mut rules: Vec<(&CustomRule, Query)> = declared()
         .flat_map(Declaration::custom_rules)
-        .filter_map(|rule| Some((rule, read(&rule.expression.text).ok()?)))
+        .filter_map(|rule| Some((rule, parse(&rule.expression.text).ok()?)))
         .collect();
     let mut silent = Vec::new();
     let Some(platform) = site.platform.filter(|_| !rules.is_empty()) else {
@@ -89,8 +89,9 @@ pub(crate) fn unmatched_rules<'v>(
     loop {
         let found = rules.iter().enumerate().find_map(|(index, (_, query))| {
             let mut selectors = query.selectors.iter();
-            let lost = selectors.find(|selector| !known.has(selector) && all.has(selector))?;
-            Some((index, lost.at))
+            let lost =
+                selectors.find(|selector| !known.can_match(selector) && all.can_match(selector))?;
+            Some((index, lost.offset))
         });
         let Some((index, at)) = found else {
             return silent;
@@ -103,7 +104,7 @@ pub(crate) fn unmatched_rules<'v>(
             rule.kind == CustomRuleKind::Recording && rule.name.value.as_str() == name
         };
         if records(rule) && !rules.iter().any(|(other, _)| records(other)) {
-            known.recorded.remove(name);
+            known.recorded_series.remove(name);
         }
     }
 }
@@ -112,12 +113,12 @@ pub(crate) fn unmatched_rules<'v>(
 pub(crate) fn jobs_of(selector: &Selector) -> Option<Vec<(&str, usize)>> {
     let mut matchers = selector.matchers.iter();
     let matcher = matchers.find(|matcher| matcher.label == "job")?;
-    match matcher.compares {
+    match matcher.op {
         // A variable of a dashboard: its value is chosen in the browser.
         MatchOp::Equal if matcher.value.starts_with(['$', '[']) => None,
-        MatchOp::Equal => Some(vec![(&matcher.value, matcher.value_at)]),
+        MatchOp::Equal => Some(vec![(&matcher.value, matcher.value_offset)]),
         MatchOp::Matches => {
-            let mut at = matcher.value_at;
+            let mut at = matcher.value_offset;
             let named = matcher.value.split('|').map(|name| {
                 let begins = at;
                 at += name.len() + 1;
@@ -126,6 +127,6 @@ pub(crate) fn jobs_of(selector: &Selector) -> Option<Vec<(&str, usize)>> {
             });
             named.collect()
         }
-        MatchOp::Unequal | MatchOp::MatchesNot => None,
+        MatchOp::NotEqual | MatchOp::NotMatches => None,
     }
 }

@@ -19,8 +19,8 @@ use crate::literal::Name;
 use crate::plan::PortName;
 
 pub use dashboard::{CustomQuery, Dashboard, Panel, PanelView, Unit};
-pub(crate) use exporter::EXPORTED;
-pub use exporter::{exporter_resources, exporters};
+pub(crate) use exporter::METRICS_PORT_NAME;
+pub use exporter::{exporter_resources, place_exporters};
 pub(crate) use known_series::{KnownSeries, jobs_of, unmatched_rules};
 pub use rule_files::{
     CustomRule, CustomRuleGroup, CustomRuleKind, CustomRules, Located, LocatedText,
@@ -118,28 +118,28 @@ impl Metrics {
 
 impl MetricCatalog {
     /// The series that a collector adds automatically for every target and every rule.
-    pub(crate) const OF_EVERY_TARGET: Self = Self {
+    pub(crate) const AUTOMATIC_SERIES: Self = Self {
         exporter: "the collector",
         lines: include_str!("synthetic.tsv"),
     };
 
     /// The family of a series, by the name of the series: `x_bucket` belongs to the histogram `x`.
     pub fn family(&self, series: &str) -> Option<MetricFamily> {
-        self.line(series)
+        self.find_line(series)
             .or_else(|| {
                 ["_bucket", "_sum", "_count"].into_iter().find_map(|part| {
-                    self.line(series.strip_suffix(part)?)
+                    self.find_line(series.strip_suffix(part)?)
                         .filter(|family| matches!(family.kind, "histogram" | "summary"))
                 })
             })
             .or_else(|| {
                 let mut words = series.match_indices('_');
-                words.find_map(|(at, _)| self.line(&format!("{}*", &series[..=at])))
+                words.find_map(|(at, _)| self.find_line(&format!("{}*", &series[..=at])))
             })
     }
 
     /// Finds the line of a name by binary search, since the lines are sorted.
-    fn line(&self, name: &str) -> Option<MetricFamily> {
+    fn find_line(&self, name: &str) -> Option<MetricFamily> {
         let mut rest = self.lines;
         while !rest.is_empty() {
             let middle = rest.floor_char_boundary(rest.len() / 2);
@@ -174,9 +174,9 @@ impl MetricCatalog {
 
 impl MetricFamily {
     /// The labels that the series of every family have.
-    pub(crate) const OF_EVERY: [&str; 3] = ["job", "instance", "host"];
+    pub(crate) const COMMON_LABELS: [&str; 3] = ["job", "instance", "host"];
 
-    /// The known labels of the family, without those of [`MetricFamily::OF_EVERY`].
+    /// The known labels of the family, without those of [`MetricFamily::COMMON_LABELS`].
     pub fn labels(&self) -> impl Iterator<Item = &'static str> + use<> {
         self.labels.split(',').filter(|label| !label.is_empty())
     }
@@ -184,7 +184,7 @@ impl MetricFamily {
     /// True when series of the family have this label.
     pub(crate) fn has_label(&self, label: &str) -> bool {
         let by_kind = [("le", "histogram"), ("quantile", "summary")];
-        Self::OF_EVERY.contains(&label)
+        Self::COMMON_LABELS.contains(&label)
             || by_kind.contains(&(label, self.kind))
             || self
                 .labels

@@ -58,7 +58,7 @@ pub struct CustomRule {
     /// The PromQL expression.
     pub expression: LocatedText,
     /// How long the condition must hold before the alert fires.
-    pub hold: Option<Located<Duration>>,
+    pub for_duration: Option<Located<Duration>>,
     /// How long the alert keeps firing after its condition has ended.
     pub keep_firing: Option<Duration>,
     /// Labels of each result.
@@ -111,11 +111,11 @@ impl CustomRules {
     }
 
     /// The file without the given rules; `None` if it has none of them.
-    pub(crate) fn without(&self, left_out: &[(&CustomRule, usize)]) -> Option<Self> {
+    pub(crate) fn without(&self, omitted: &[(&CustomRule, usize)]) -> Option<Self> {
         // Every rule has a different place.
         let is_left = |rule: &CustomRule| {
-            let mut left_out = left_out.iter();
-            left_out.any(|(other, _)| other.name.origin == rule.name.origin)
+            let mut omitted = omitted.iter();
+            omitted.any(|(other, _)| other.name.origin == rule.name.origin)
         };
         self.rules().find(|(_, rule)| is_left(rule))?;
         let mut rest = self.clone();
@@ -126,10 +126,10 @@ impl CustomRules {
     }
 
     /// The file in normalized form. The rules, labels and annotations are the same as in the original.
-    pub fn printed(&self) -> Node {
+    pub fn normalized(&self) -> Node {
         map([(
             "groups",
-            seq(self.groups.iter().map(CustomRuleGroup::printed)),
+            seq(self.groups.iter().map(CustomRuleGroup::normalized)),
         )])
     }
 }
@@ -142,35 +142,35 @@ impl CustomRuleGroup {
         found.map(|(_, text)| text)
     }
 
-    fn printed(&self) -> Node {
+    fn normalized(&self) -> Node {
         map([("name", self.name.value.as_str())])
             .with_some("interval", format_duration(self.interval.as_ref()))
             .with_some("query_offset", format_duration(self.query_offset.as_ref()))
             .with_some("limit", self.limit.map(|limit| Node::Int(limit.into())))
-            .with_filled("labels", texts(&self.labels))
-            .with("rules", seq(self.rules.iter().map(CustomRule::printed)))
+            .with_non_empty("labels", texts(&self.labels))
+            .with("rules", seq(self.rules.iter().map(CustomRule::normalized)))
     }
 }
 
 impl CustomRule {
-    fn printed(&self) -> Node {
+    fn normalized(&self) -> Node {
         let name = self.name.value.as_str();
         let kind = match self.kind {
             CustomRuleKind::Alert => "alert",
             CustomRuleKind::Recording => "record",
         };
         map([(kind, name), ("expr", &self.expression.text)])
-            .with_some("for", format_duration(self.hold.as_ref()))
+            .with_some("for", format_duration(self.for_duration.as_ref()))
             .with_some(
                 "keep_firing_for",
                 self.keep_firing.map(|time| time.to_string()),
             )
-            .with_filled("labels", texts(&self.labels))
-            .with_filled("annotations", texts(&self.annotations))
+            .with_non_empty("labels", texts(&self.labels))
+            .with_non_empty("annotations", texts(&self.annotations))
     }
 
     /// Its name in findings: `alert CheckoutSlow`.
-    pub fn what(&self) -> String {
+    pub fn display_name(&self) -> String {
         format!("{} `{}`", self.kind, self.name.value)
     }
 }

@@ -42,7 +42,7 @@ pub struct Alert {
     /// The PromQL expression. The alert fires while it has a result.
     pub expression: String,
     /// How long the condition must hold before the alert fires.
-    pub hold: Duration,
+    pub for_duration: Duration,
     /// How quickly an operator must react.
     pub severity: Severity,
     /// The problem in one line. It can use labels of the series: `{{ $labels.instance }}`.
@@ -50,7 +50,7 @@ pub struct Alert {
     /// What the problem means and what to do. It can use labels of the series, like the summary.
     pub action: String,
     /// Test cases: series for which the alert fires, and series for which it does not.
-    pub proofs: Vec<AlertTest>,
+    pub tests: Vec<AlertTest>,
 }
 
 /// How quickly an operator must react.
@@ -73,7 +73,7 @@ pub struct AlertTest {
     /// When the alert is evaluated, counted from the first value.
     pub at: Duration,
     /// The labels of each alert that fires at that time, without `alertname` and `severity`; empty if none fires.
-    pub fires: Vec<Vec<(&'static str, String)>>,
+    pub expected_alerts: Vec<Vec<(&'static str, String)>>,
 }
 
 impl RuleGroup {
@@ -87,7 +87,7 @@ impl RuleGroup {
     }
 
     /// The anchor of an alert's section, on the page of its component.
-    pub(crate) fn section_of(&self, alert: &str) -> String {
+    pub(crate) fn section_anchor(&self, alert: &str) -> String {
         let id = self.procedure_of(alert);
         Procedure::anchor(&id.map_or_else(|| alert.to_lowercase(), str::to_owned))
     }
@@ -123,7 +123,7 @@ impl RuleGroup {
     pub fn record(mut self, record: &str, expression: &str) -> Self {
         self.recordings.push(RecordingRule {
             record: record.to_owned(),
-            expression: over(&self.name, expression),
+            expression: fill_job_placeholders(&self.name, expression),
         });
         self
     }
@@ -131,11 +131,14 @@ impl RuleGroup {
     /// Adds an alert.
     #[must_use]
     pub fn alert(mut self, mut alert: Alert) -> Self {
-        let fill = |text: &mut String| *text = over(&self.name, text);
+        let fill = |text: &mut String| *text = fill_job_placeholders(&self.name, text);
         fill(&mut alert.expression);
-        for proof in &mut alert.proofs {
-            proof.series.iter_mut().for_each(|(series, _)| fill(series));
-            let labels = proof.fires.iter_mut().flatten();
+        for test_case in &mut alert.tests {
+            test_case
+                .series
+                .iter_mut()
+                .for_each(|(series, _)| fill(series));
+            let labels = test_case.expected_alerts.iter_mut().flatten();
             labels.for_each(|(_, value)| fill(value));
         }
         self.alerts.push(alert);
@@ -144,7 +147,7 @@ impl RuleGroup {
 }
 
 /// Fills in `$job` and `$name` in a text.
-pub(super) fn over(job: &Name, text: &str) -> String {
+pub(super) fn fill_job_placeholders(job: &Name, text: &str) -> String {
     let mut out = String::with_capacity(text.len() + job.as_str().len());
     let mut rest = text;
     while let Some((before, after)) = rest.split_once('$') {
@@ -168,17 +171,17 @@ impl Alert {
     pub fn new(
         name: impl Into<Cow<'static, str>>,
         severity: Severity,
-        hold: Duration,
+        for_duration: Duration,
         expression: impl Into<String>,
     ) -> Self {
         Self {
             name: name.into(),
             expression: expression.into(),
-            hold,
+            for_duration,
             severity,
             summary: String::new(),
             action: String::new(),
-            proofs: Vec::new(),
+            tests: Vec::new(),
         }
     }
 
@@ -214,23 +217,27 @@ impl Alert {
             .iter()
             .map(|(label, value)| (*label, (*value).to_owned()))
             .collect();
-        self.proof(series, vec![labels])
+        self.with_test(series, vec![labels])
     }
 
     /// Adds a test case: with these series, the alert is not firing two minutes after its hold time.
     #[must_use]
     pub fn silent(self, series: &[(&str, &str)]) -> Self {
-        self.proof(series, Vec::new())
+        self.with_test(series, Vec::new())
     }
 
-    fn proof(mut self, series: &[(&str, &str)], fires: Vec<Vec<(&'static str, String)>>) -> Self {
-        self.proofs.push(AlertTest {
+    fn with_test(
+        mut self,
+        series: &[(&str, &str)],
+        expected_alerts: Vec<Vec<(&'static str, String)>>,
+    ) -> Self {
+        self.tests.push(AlertTest {
             series: series
                 .iter()
                 .map(|(series, values)| ((*series).to_owned(), (*values).to_owned()))
                 .collect(),
-            at: Duration::secs(self.hold.as_secs() + 120),
-            fires,
+            at: Duration::secs(self.for_duration.as_secs() + 120),
+            expected_alerts,
         });
         self
     }

@@ -6,12 +6,12 @@ use crate::model::leaves::{Leaves, Nested};
 
 impl Nested for Value {
     fn leaves(&self, leaves: &mut Leaves) {
-        leaves.value("", &self.in_full());
+        leaves.value("", &self.full_text());
     }
 }
 
 impl Value {
-    pub(crate) fn in_full(&self) -> String {
+    pub(crate) fn full_text(&self) -> String {
         let Self {
             parts,
             optional,
@@ -19,7 +19,7 @@ impl Value {
             refused: _,
             is_default: _,
         } = self;
-        let mut text: String = parts.iter().map(|part| self.part_in_full(part)).collect();
+        let mut text: String = parts.iter().map(|part| self.full_part_text(part)).collect();
         if *omits_ca_file {
             text.push_str(" (without CA file)");
         }
@@ -29,9 +29,10 @@ impl Value {
         text
     }
 
-    pub(crate) fn part_in_full(&self, part: &Part) -> String {
+    pub(crate) fn full_part_text(&self, part: &Part) -> String {
         // A connection string already names its endpoint, and always has its TLS parameters.
-        let is_alone = |endpoint: &EndpointRef| self.leads_to().all(|other| other != endpoint);
+        let is_alone =
+            |endpoint: &EndpointRef| self.addressed_endpoints().all(|other| other != endpoint);
         match part {
             Part::Transport {
                 endpoint,
@@ -43,7 +44,7 @@ impl Value {
             Part::WithTls { endpoint, text } if is_alone(endpoint) => {
                 format!("{{{text} with TLS to {endpoint}}}")
             }
-            Part::Inside { endpoint, name, .. } if is_alone(endpoint) => {
+            Part::ResourceName { endpoint, name, .. } if is_alone(endpoint) => {
                 format!("{{{name} in {endpoint}}}")
             }
             Part::UserNamed { endpoint, user, .. } if is_alone(endpoint) => {
@@ -63,11 +64,11 @@ impl Value {
             | Part::Transport { .. }
             | Part::WithTls { .. }
             | Part::IfTls { .. }
-            | Part::Authority(_)
+            | Part::CaFile(_)
             | Part::Urls { .. }
             | Part::Secret(_)
             | Part::Own(_)
-            | Part::Inside { .. } => part.to_string(),
+            | Part::ResourceName { .. } => part.to_string(),
         }
     }
 }

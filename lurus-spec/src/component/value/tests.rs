@@ -1,7 +1,7 @@
 //! What only optional values lead to may be lost.
 
 use crate::component::{Cluster, EndpointRef, Value};
-use crate::fixture::{NODES, cluster, codes, file, in_pods, plan};
+use crate::fixture::{NODES, cluster, codes, file, plan, with_pods_target};
 use crate::model::{Described as _, ImageRef, Loss};
 use crate::plan::{Plan, checked};
 use crate::product::clickhouse::ClickHouse;
@@ -46,8 +46,8 @@ fn with_each(cluster: &mut Cluster) -> Vec<(&'static str, Value)> {
 
 #[test]
 fn an_optional_value_connects_and_delays_no_start() {
-    let told = |optional: bool| {
-        let mut cluster = in_pods(cluster());
+    let messages = |optional: bool| {
+        let mut cluster = with_pods_target(cluster());
         let web = with_each(&mut cluster)
             .into_iter()
             .fold(web(), |web, (name, value)| {
@@ -57,7 +57,7 @@ fn an_optional_value_connects_and_delays_no_start() {
         cluster.add(web);
         cluster
     };
-    let (needed, optional) = (told(false), told(true));
+    let (needed, optional) = (messages(false), messages(true));
     for target in TARGETS.iter().map(|target| target.name()) {
         let [needed, optional] = [&needed, &optional].map(|cluster| plan(cluster, target));
         assert_eq!(needed.flows, optional.flows, "{target}");

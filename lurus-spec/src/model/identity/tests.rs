@@ -2,7 +2,7 @@
 
 use crate::compile::compile;
 use crate::component::Cluster;
-use crate::fixture::{NODES, SIX, cluster_of_six, codes, in_pods};
+use crate::fixture::{NODES, SIX_NODES, cluster_of_six, codes, with_pods_target};
 use crate::model::{Certificate, Identity, ImageRef, Prefix};
 use crate::plan::checked;
 use crate::product::alertmanager::Alertmanager;
@@ -25,8 +25,8 @@ use crate::{ip, name};
 
 /// Most of what there is, on every target, and nothing that its author calls `lurus`.
 fn everything(cluster: Cluster) -> Cluster {
-    let mut cluster = in_pods(cluster);
-    let (first, others) = SIX.split_at(3);
+    let mut cluster = with_pods_target(cluster);
+    let (first, others) = SIX_NODES.split_at(3);
     let here = || first.iter().copied();
     let there = || others.iter().copied();
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
@@ -37,7 +37,7 @@ fn everything(cluster: Cluster) -> Cluster {
     let stream = Stream::new("EVENTS").subject("events.>").max_bytes("1GiB");
     let nats = cluster.add(Nats::new("nats").on(here()).stream(stream));
     cluster.add(Consul::new("consul").on(here()).agents(there()));
-    let logs = cluster.add(ClickHouse::new("logs").on([SIX[5]]).disk("10GiB"));
+    let logs = cluster.add(ClickHouse::new("logs").on([SIX_NODES[5]]).disk("10GiB"));
     let web = cluster.add(
         Service::new("shop", ImageRef::new("app"))
             .on(there())
@@ -53,7 +53,7 @@ fn everything(cluster: Cluster) -> Cluster {
     );
     cluster.add(
         Service::new("report", ImageRef::new("app"))
-            .on([SIX[4]])
+            .on([SIX_NODES[4]])
             .user(1000)
             .schedule("03:00"),
     );
@@ -76,7 +76,7 @@ fn everything(cluster: Cluster) -> Cluster {
             .interface("eth0"),
     );
     cluster.omit(&vip, "local").omit(&vip, "k3s");
-    cluster.add(NodeExporter::new("node-exporter").on(SIX));
+    cluster.add(NodeExporter::new("node-exporter").on(SIX_NODES));
     let alertmanager = cluster.add(Alertmanager::new("alertmanager").on(here()));
     let prometheus = cluster.add(
         Prometheus::new("prometheus")
@@ -85,7 +85,7 @@ fn everything(cluster: Cluster) -> Cluster {
     );
     cluster.add(
         Grafana::new("grafana")
-            .on([SIX[2]])
+            .on([SIX_NODES[2]])
             .port(3001)
             .datasource(&prometheus),
     );
@@ -155,16 +155,16 @@ fn a_cluster_is_told_from_others_by_its_prefix() {
         let names = [
             identity.project(),
             identity.label("host"),
-            identity.mark("part"),
-            identity.of_hosts("units"),
-            identity.reserved().to_owned(),
+            identity.kubernetes_label("part"),
+            identity.ansible_variable("units"),
+            identity.reserved_env_prefix().to_owned(),
         ];
         assert_eq!(names.join(" "), expected);
     };
     let usual = "lurus-shop lurus.host lurus/part lurus_units LURUS_";
     check(Prefix::default(), usual);
     let acme = "acme-eu-shop acme-eu.host acme-eu/part acme_eu_units MEMBER_";
-    check(Prefix::Word(name!("acme-eu")), acme);
+    check(Prefix::Custom(name!("acme-eu")), acme);
     let alone = "shop shop.host shop/part shop_units MEMBER_";
     check(Prefix::Nothing, alone);
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::component::Cluster;
 use crate::fixture::{
-    APP, DATA, NODES, SIX, Web, cluster, cluster_of_six, inventory_with, on_single_host, plan,
+    APP, DATA, NODES, SIX_NODES, Web, cluster, cluster_of_six, inventory_with, on_single_host, plan,
 };
 use crate::ip;
 use crate::model::{Certificate, ImageRef};
@@ -36,7 +36,7 @@ thread_local! {
     static FILLED: RefCell<Vec<([String; 2], Value)>> = const { RefCell::new(Vec::new()) };
 }
 
-pub(super) fn note(english: &str, chinese: &str, data: &impl Serialize) {
+pub(super) fn record_template(english: &str, chinese: &str, data: &impl Serialize) {
     let data = serde_json::to_value(data).expect("the data of a template");
     let templates = [english, chinese].map(str::to_owned);
     FILLED.with_borrow_mut(|filled| filled.push((templates, data)));
@@ -76,10 +76,10 @@ fn clusters() -> [Cluster; 6] {
     stores.add(app.setup(["app", "set-up"]));
 
     let mut many = cluster_of_six();
-    let etcd = many.add(Etcd::new("etcd").on(SIX[..5].to_vec()));
+    let etcd = many.add(Etcd::new("etcd").on(SIX_NODES[..5].to_vec()));
     let pg = many.add(
         Citus::new("pg")
-            .on(SIX)
+            .on(SIX_NODES)
             .replicas(2)
             .etcd(&etcd)
             .database("shop"),
@@ -87,8 +87,8 @@ fn clusters() -> [Cluster; 6] {
     let cache = many.add(Redis::new("cache").on(NODES));
     let haproxy = HaProxy::new("haproxy").on(NODES).postgres(&pg);
     many.add(haproxy.redis(&cache, 6380));
-    many.add(RedisCluster::new("redis").on(SIX));
-    let agents = SIX[3..].to_vec();
+    many.add(RedisCluster::new("redis").on(SIX_NODES));
+    let agents = SIX_NODES[3..].to_vec();
     many.add(Consul::new("consul").on(NODES).agents(agents));
 
     let mut edge = cluster();
@@ -166,7 +166,7 @@ fn clusters() -> [Cluster; 6] {
 
 /// The same data with one condition turned round, for each that it has.
 fn with_flipped_conditions(data: &Value) -> Vec<Value> {
-    fn places(value: &Value, at: &str, found: &mut Vec<String>) {
+    fn collect_condition_paths(value: &Value, at: &str, found: &mut Vec<String>) {
         match value {
             Value::Bool(_) => found.push(at.to_owned()),
             Value::Array(items) => {
@@ -174,25 +174,27 @@ fn with_flipped_conditions(data: &Value) -> Vec<Value> {
                 let first = items.first();
                 first
                     .into_iter()
-                    .for_each(|item| places(item, &format!("{at}/0"), found));
+                    .for_each(|item| collect_condition_paths(item, &format!("{at}/0"), found));
             }
             Value::Object(fields) => {
                 let fields = fields.iter();
-                fields.for_each(|(name, value)| places(value, &format!("{at}/{name}"), found));
+                fields.for_each(|(name, value)| {
+                    collect_condition_paths(value, &format!("{at}/{name}"), found)
+                });
             }
             Value::Null | Value::Number(_) | Value::String(_) => {}
         }
     }
     let mut found = Vec::new();
-    places(data, "", &mut found);
-    let turned = found.iter().map(|place| {
+    collect_condition_paths(data, "", &mut found);
+    let flipped = found.iter().map(|place| {
         let mut data = data.clone();
         let value = data.pointer_mut(place).expect("it was found there");
-        let is_turned = value.as_bool().map(|is| json!(!is));
-        *value = is_turned.unwrap_or_else(|| json!([]));
+        let is_flipped = value.as_bool().map(|is| json!(!is));
+        *value = is_flipped.unwrap_or_else(|| json!([]));
         data
     });
-    turned.collect()
+    flipped.collect()
 }
 
 #[test]
@@ -219,7 +221,7 @@ fn every_runbook_fits_its_data_and_has_one_structure_in_both_languages() {
             let [english, chinese] = templates
                 .each_ref()
                 .map(|text| render("runbook", text, &data));
-            if let Err(error) = read(&english, &chinese) {
+            if let Err(error) = parse_procedures(&english, &chinese) {
                 panic!("{error}\n{data:#}");
             }
         }
@@ -267,7 +269,7 @@ fn words_are_read_as_they_were() {
 
 #[test]
 fn mistakes_of_authors_are_named() {
-    let wrong = |english: &str, chinese: &str| read(english, chinese).unwrap_err();
+    let wrong = |english: &str, chinese: &str| parse_procedures(english, chinese).unwrap_err();
     let step = |block: &str| format!("## check a: A\n\nB.\n\nC:\n{block}\n");
     let refused = |block: &str| wrong(&step(block), &step(""));
     assert_eq!(refused("```\ndance web-1\n```"), "`dance web-1` is no act");

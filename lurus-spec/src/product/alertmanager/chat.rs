@@ -16,10 +16,10 @@ literal! {
     /// Good: `ww0123456789abcdef`. Bad: `my company`, `{{ .X }}`.
     ///
     /// Exists because Alertmanager expands templates in this field.
-    pub struct CompanyId(check_company);
+    pub struct CompanyId(check_company_id);
 }
 
-fn check_company(text: &str) -> Result<(), LiteralError> {
+fn check_company_id(text: &str) -> Result<(), LiteralError> {
     let fits = text.len() <= 64
         && text.starts_with("ww")
         && text.bytes().all(|b| b.is_ascii_alphanumeric());
@@ -53,9 +53,9 @@ pub(super) enum Chat {
 }
 
 /// The first line of a message, and the subject of a mail.
-pub(super) const TITLE: &str = r#"{{ template "alert.title" . }}"#;
+pub(super) const TITLE_TEMPLATE: &str = r#"{{ template "alert.title" . }}"#;
 /// The rest of a message.
-const TEXT: &str = r#"{{ template "alert.text" . }}"#;
+const TEXT_TEMPLATE: &str = r#"{{ template "alert.text" . }}"#;
 
 /// The definitions of both, for Alertmanager's option `templates`. Slack has a text of its own, in which `&`, `<` and `>` are escaped:
 /// it reads them as marks of links and mentions.
@@ -64,7 +64,7 @@ pub(super) const TEMPLATES: &str = include_str!("messages.tmpl");
 impl Chat {
     /// Its name; the first Alertmanager release that supports it and reads its secret from a file; and the host that
     /// receives the messages, or `None` where only the secret address contains it.
-    pub(super) fn facts(&self) -> (&'static str, [u64; 3], Option<&'static str>) {
+    pub(super) fn support_info(&self) -> (&'static str, [u64; 3], Option<&'static str>) {
         match self {
             Self::Slack => ("Slack", [0, 22, 0], Some("hooks.slack.com")),
             Self::Teams => ("Microsoft Teams", [0, 28, 0], None),
@@ -123,8 +123,8 @@ impl Chat {
         let titled = |text: &'static str| {
             map([
                 ("webhook_url_file", secret.as_str()),
-                ("title", TITLE),
-                (text, TEXT),
+                ("title", TITLE_TEMPLATE),
+                (text, TEXT_TEMPLATE),
             ])
         };
         match self {
@@ -133,8 +133,8 @@ impl Chat {
                 map([
                     ("api_url_file", secret.as_str()),
                     // Shown on a locked phone.
-                    ("fallback", TITLE),
-                    ("title", TITLE),
+                    ("fallback", TITLE_TEMPLATE),
+                    ("title", TITLE_TEMPLATE),
                     ("text", r#"{{ template "alert.slack" . }}"#),
                 ]),
             ),
@@ -144,14 +144,14 @@ impl Chat {
                 "mattermost_configs",
                 map([
                     ("webhook_url_file", secret),
-                    ("text", format!("**{TITLE}**\n{TEXT}")),
+                    ("text", format!("**{TITLE_TEMPLATE}**\n{TEXT_TEMPLATE}")),
                 ]),
             ),
             Self::Telegram { chat } => (
                 "telegram_configs",
                 map([("bot_token_file", Node::str(secret))])
                     .with("chat_id", Node::Int(*chat))
-                    .with("message", format!("{TITLE}\n{TEXT}"))
+                    .with("message", format!("{TITLE_TEMPLATE}\n{TEXT_TEMPLATE}"))
                     // Plain text: Telegram refuses a message that is cut in the middle of a tag.
                     .with("parse_mode", ""),
             ),
@@ -159,13 +159,13 @@ impl Chat {
                 "pagerduty_configs",
                 map([
                     ("routing_key_file", secret.as_str()),
-                    ("description", TITLE),
+                    ("description", TITLE_TEMPLATE),
                     ("severity", "{{ .CommonLabels.severity }}"),
                     ("group", "{{ .CommonLabels.cluster }}"),
                     ("component", "{{ .CommonLabels.job }}"),
                     ("class", "{{ .CommonLabels.alertname }}"),
                 ])
-                .with("details", map([("what_to_do", TEXT)])),
+                .with("details", map([("what_to_do", TEXT_TEMPLATE)])),
             ),
             Self::WeCom {
                 company,
@@ -177,7 +177,7 @@ impl Chat {
                     ("corp_id", company.to_string()),
                     ("agent_id", application.to_string()),
                     ("to_user", "@all".to_owned()),
-                    ("message", format!("{TITLE}\n{TEXT}")),
+                    ("message", format!("{TITLE_TEMPLATE}\n{TEXT_TEMPLATE}")),
                 ]),
             ),
         }
@@ -186,7 +186,7 @@ impl Chat {
 
 impl fmt::Display for Chat {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (name, ..) = self.facts();
+        let (name, ..) = self.support_info();
         f.write_str(name)
     }
 }
@@ -211,29 +211,32 @@ impl Nested for Chat {
 /// A service that cannot read the webhook messages of Alertmanager.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct IncompatibleService {
-    pub(super) called: &'static str,
-    pub(super) instead: Replacement,
+    pub(super) name: &'static str,
+    pub(super) replacement: Replacement,
 }
 
 /// The receiver to write in place of a plain webhook. `NAME` stands for the name of the receiver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Replacement {
     /// Alertmanager supports the service directly, with this receiver.
-    Itself(&'static str),
+    Native(&'static str),
     /// Alertmanager does not support the service, which needs a bridge.
     Bridge,
     /// This address needs a bridge, but Alertmanager supports another part of the service directly, with this receiver.
-    BridgeOr(&'static str),
+    BridgeOrNative(&'static str),
 }
 
-const SLACK: IncompatibleService = itself("Slack", "Receiver::slack(\"NAME\")");
-const TEAMS: IncompatibleService = itself("Microsoft Teams", "Receiver::teams(\"NAME\")");
-const DISCORD: IncompatibleService = itself("Discord", "Receiver::discord(\"NAME\")");
-const TELEGRAM: IncompatibleService = itself("Telegram", "Receiver::telegram(\"NAME\", CHAT)");
-const PAGERDUTY: IncompatibleService = itself("PagerDuty", "Receiver::pagerduty(\"NAME\")");
+const SLACK: IncompatibleService = natively_supported("Slack", "Receiver::slack(\"NAME\")");
+const TEAMS: IncompatibleService =
+    natively_supported("Microsoft Teams", "Receiver::teams(\"NAME\")");
+const DISCORD: IncompatibleService = natively_supported("Discord", "Receiver::discord(\"NAME\")");
+const TELEGRAM: IncompatibleService =
+    natively_supported("Telegram", "Receiver::telegram(\"NAME\", CHAT)");
+const PAGERDUTY: IncompatibleService =
+    natively_supported("PagerDuty", "Receiver::pagerduty(\"NAME\")");
 const WECOM: IncompatibleService = IncompatibleService {
-    called: "a WeCom group robot",
-    instead: Replacement::BridgeOr("Receiver::wecom(\"NAME\", COMPANY, APPLICATION)"),
+    name: "a WeCom group robot",
+    replacement: Replacement::BridgeOrNative("Receiver::wecom(\"NAME\", COMPANY, APPLICATION)"),
 };
 
 /// Hosts of chats and pagers. A name that begins with a dot stands for all hosts that end with it.
@@ -247,24 +250,27 @@ const INCOMPATIBLE_SERVICES: &[(&str, IncompatibleService)] = &[
     ("api.telegram.org", TELEGRAM),
     ("events.pagerduty.com", PAGERDUTY),
     ("qyapi.weixin.qq.com", WECOM),
-    ("oapi.dingtalk.com", bridged("DingTalk")),
-    ("api.dingtalk.com", bridged("DingTalk")),
-    ("open.feishu.cn", bridged("Feishu")),
-    ("open.larksuite.com", bridged("Lark")),
-    ("chat.googleapis.com", bridged("Google Chat")),
+    ("oapi.dingtalk.com", bridge_only("DingTalk")),
+    ("api.dingtalk.com", bridge_only("DingTalk")),
+    ("open.feishu.cn", bridge_only("Feishu")),
+    ("open.larksuite.com", bridge_only("Lark")),
+    ("chat.googleapis.com", bridge_only("Google Chat")),
 ];
 
-const fn itself(called: &'static str, instead: &'static str) -> IncompatibleService {
+const fn natively_supported(
+    service_name: &'static str,
+    replacement: &'static str,
+) -> IncompatibleService {
     IncompatibleService {
-        called,
-        instead: Replacement::Itself(instead),
+        name: service_name,
+        replacement: Replacement::Native(replacement),
     }
 }
 
-const fn bridged(called: &'static str) -> IncompatibleService {
+const fn bridge_only(service_name: &'static str) -> IncompatibleService {
     IncompatibleService {
-        called,
-        instead: Replacement::Bridge,
+        name: service_name,
+        replacement: Replacement::Bridge,
     }
 }
 
@@ -275,10 +281,10 @@ pub(super) fn incompatible_service(url: &Url) -> Option<IncompatibleService> {
         .split(['/', '?', '#', ':'])
         .next()?
         .to_ascii_lowercase();
-    let mut strangers = INCOMPATIBLE_SERVICES.iter();
-    let found = strangers.find(|(name, _)| match name.strip_prefix('.') {
+    let mut services = INCOMPATIBLE_SERVICES.iter();
+    let found = services.find(|(name, _)| match name.strip_prefix('.') {
         Some(_) => host.ends_with(name),
         None => host == *name,
     });
-    found.map(|(_, stranger)| *stranger)
+    found.map(|(_, service)| *service)
 }

@@ -3,10 +3,10 @@
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::{Check, Cluster, Group, Rule, View, image_of, is_since, name_of};
+use crate::component::{Check, Cluster, Group, Rule, View, image_of, is_at_least_version, name_of};
 use crate::model::HostRef;
 use crate::product::alertmanager::chat::{IncompatibleService, Replacement, incompatible_service};
-use crate::product::alertmanager::login::CLIENTS;
+use crate::product::alertmanager::login::CLIENT_LOGIN;
 use crate::product::alertmanager::receiver::{Channel, Receiver};
 use crate::product::alertmanager::{Alertmanager, NULL_RECEIVER};
 use crate::product::common::address::InternalDestination;
@@ -14,16 +14,16 @@ use crate::report::{Origin, Report};
 
 /// The rules of this product, by code.
 pub(crate) const RULES: &[Rule] = &[
-    RECEIVERS,
-    RELEASE,
+    UNIQUE_RECEIVERS,
+    RELEASE_SUPPORT,
     INCOMPATIBLE_SERVICES,
-    BRIDGES,
+    BRIDGE_ADDRESS,
     RETENTION,
     UNIQUE_HEARTBEAT,
-    CLIENTS,
+    CLIENT_LOGIN,
 ];
 
-const RECEIVERS: Rule = Rule {
+const UNIQUE_RECEIVERS: Rule = Rule {
     code: "L1131",
     ensures: "Ensure every alert receiver has a unique name.",
     explain: r"Routes refer to receivers by name. Alertmanager refuses a configuration with two receivers of the same name, and does not start
@@ -31,10 +31,10 @@ with it. A member that already runs keeps its old configuration, so receivers th
 
 The name `nobody` is reserved for the receiver of alerts that no other receiver asks for. Give your receiver another name.",
     source: "Alertmanager 0.26, configuration: `notification config name … is not unique`",
-    check: Check::Described(receivers),
+    check: Check::Described(check_unique_receivers),
 };
 
-const RELEASE: Rule = Rule {
+const RELEASE_SUPPORT: Rule = Rule {
     code: "L1132",
     ensures: "Ensure the pinned Alertmanager release supports every chat that receivers use.",
     explain: r"New releases of Alertmanager support more chats. A release refuses a configuration with a chat that it does not support: it does
@@ -53,7 +53,7 @@ and other receivers get their notifications late.
 Pin a newer release as `alertmanager` in `spec/images.toml`, or use another kind of receiver until then. A tag without a
 number, such as `main`, counts as a new release.",
     source: "Alertmanager, CHANGELOG: 0.22, 0.25, 0.26, 0.28 (#3728, #3800), 0.30 (#4090), 0.31 (#4734)",
-    check: Check::Described(releases),
+    check: Check::Described(check_release_support),
 };
 
 const INCOMPATIBLE_SERVICES: Rule = Rule {
@@ -81,7 +81,7 @@ bridges."#,
     check: Check::Described(check_incompatible_services),
 };
 
-const BRIDGES: Rule = Rule {
+const BRIDGE_ADDRESS: Rule = Rule {
     code: "L1134",
     ensures: "Ensure each Alertmanager member has exactly one address for each bridge.",
     explain: r"A webhook has one address. If a bridge has an instance on every host of Alertmanager, each member uses the instance on its own
@@ -90,7 +90,7 @@ lost. If a bridge has several instances on other hosts, Alertmanager can use onl
 
 Place the bridge on the hosts of Alertmanager, or make it a `.singleton()`.",
     source: "Alertmanager, configuration: `webhook_config` has one `url`",
-    check: Check::Described(bridges),
+    check: Check::Described(check_bridges),
 };
 
 const RETENTION: Rule = Rule {
@@ -113,7 +113,7 @@ staging keeps reporting that production is up.
 Create a check for each cluster at the monitor. Either pass each cluster its URL, or write the common beginning of the URLs and add
 `.token()`, which appends a secret of that cluster.",
     source: "the meaning of a heartbeat",
-    check: Check::Beside(check_unique_heartbeat),
+    check: Check::CrossCluster(check_unique_heartbeat),
 };
 
 /// The heartbeats whose whole URL is in the description.
@@ -154,16 +154,16 @@ fn check_unique_heartbeat(cluster: &Cluster, before: &[Cluster], report: &mut Re
 
 fn check_retention(view: &View<'_>, report: &mut Report) {
     for (alertmanager, _) in view.all::<Alertmanager>() {
-        let (kept, forgets) = alertmanager.retention_or_default().into_parts();
+        let (retention, retention_origin) = alertmanager.retention_or_default().into_parts();
         let (pause, repeats) = alertmanager.repeat_interval_or_default().into_parts();
-        if kept >= pause {
+        if retention >= pause {
             continue;
         }
         let name = name_of(alertmanager);
         report.push(
             RETENTION
                 .warning(format!("`{name}` repeats notifications too often"))
-                .primary(forgets, format!("forgets them after {kept}"))
+                .primary(retention_origin, format!("forgets them after {retention}"))
                 .secondary(repeats, format!("has to repeat them after {pause}"))
                 .help(format!(
                     "write `.retention(\"{pause}\")` or more, or a shorter `.repeat_interval`"
@@ -181,8 +181,9 @@ pub(in crate::product) fn check_external_addresses(
     for (alertmanager, _) in view.all::<Alertmanager>() {
         let must_survive = view.survival_claim(name_of(alertmanager)).is_some();
         for receiver in alertmanager.receivers.iter().map(|set| &set.value) {
-            let called = receiver.called();
-            let Some(place) = called.and_then(|(to, _)| InternalDestination::of(view, to.as_str()))
+            let destination = receiver.called();
+            let Some(place) =
+                destination.and_then(|(to, _)| InternalDestination::of(view, to.as_str()))
             else {
                 continue;
             };
@@ -205,13 +206,13 @@ pub(in crate::product) fn check_external_addresses(
     }
 }
 
-fn receivers(view: &View<'_>, report: &mut Report) {
+fn check_unique_receivers(view: &View<'_>, report: &mut Report) {
     for (alertmanager, _) in view.all::<Alertmanager>() {
         let mut seen: BTreeMap<&str, &Origin> = BTreeMap::new();
         for receiver in &alertmanager.receivers {
             let name = receiver.value.name.as_str();
             let finding = |title: String| {
-                RECEIVERS
+                UNIQUE_RECEIVERS
                     .error(title)
                     .primary(receiver.origin.clone(), "")
                     .help("write another name for this receiver")
@@ -231,37 +232,37 @@ fn receivers(view: &View<'_>, report: &mut Report) {
 }
 
 /// The first release that does not crash on an error of a webhook whose address it read from a file.
-const OUTLIVES: [u64; 3] = [0, 28, 0];
+const WEBHOOK_FIX_SINCE: [u64; 3] = [0, 28, 0];
 
-fn releases(view: &View<'_>, report: &mut Report) {
+fn check_release_support(view: &View<'_>, report: &mut Report) {
     for (alertmanager, declaration) in view.all::<Alertmanager>() {
         let meta = &alertmanager.meta;
         let Some(image) = image_of(&view.site, meta, Some(declaration)) else {
             // Another rule reports a missing image.
             continue;
         };
-        let release = numbers(&image.version());
+        let release = format_version(&image.version());
         for receiver in alertmanager.receivers.iter().map(|set| &set.value) {
             let (finding, since) = match &receiver.channel {
                 Channel::Chat(chat) => {
-                    let (chat, since, _) = chat.facts();
+                    let (chat, since, _) = chat.support_info();
                     let title = format!(
                         "Alertmanager {release} does not support {chat}, which `{receiver}` uses"
                     );
-                    (RELEASE.error(title), since)
+                    (RELEASE_SUPPORT.error(title), since)
                 }
                 Channel::Webhook { token: true, .. } => {
                     let title = format!(
                         "Alertmanager {release} crashes when the webhook of `{receiver}` returns an error"
                     );
-                    (RELEASE.warning(title), OUTLIVES)
+                    (RELEASE_SUPPORT.warning(title), WEBHOOK_FIX_SINCE)
                 }
                 Channel::Webhook { .. } | Channel::Bridge { .. } | Channel::Mail { .. } => continue,
             };
-            if is_since(image, &since) {
+            if is_at_least_version(image, &since) {
                 continue;
             }
-            let since = numbers(&since);
+            let since = format_version(&since);
             let needs = format!("needs Alertmanager {since} or later");
             let finding = finding.primary(receiver.origin.clone(), needs);
             report.push(finding.help(format!(
@@ -272,7 +273,7 @@ fn releases(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn numbers(version: &[u64]) -> String {
+fn format_version(version: &[u64]) -> String {
     let numbers: Vec<String> = version.iter().map(ToString::to_string).collect();
     numbers.join(".")
 }
@@ -283,7 +284,11 @@ fn check_incompatible_services(view: &View<'_>, report: &mut Report) {
             let Channel::Webhook { url, .. } = &receiver.value.channel else {
                 continue;
             };
-            let Some(IncompatibleService { called, instead }) = incompatible_service(url) else {
+            let Some(IncompatibleService {
+                name: destination,
+                replacement: instead,
+            }) = incompatible_service(url)
+            else {
                 continue;
             };
             let name = &receiver.value.name;
@@ -292,14 +297,14 @@ fn check_incompatible_services(view: &View<'_>, report: &mut Report) {
             let bridge =
                 format!("{bridge}, where `bridge` is a service that translates the messages");
             let help = match instead {
-                Replacement::Itself(instead) => write(instead),
+                Replacement::Native(instead) => write(instead),
                 Replacement::Bridge => bridge,
-                Replacement::BridgeOr(other) => {
+                Replacement::BridgeOrNative(other) => {
                     let other = write(other);
                     format!("{bridge}; or, to use an application of the company, {other}")
                 }
             };
-            let title = format!("{called} cannot read the webhook messages of `{name}`");
+            let title = format!("{destination} cannot read the webhook messages of `{name}`");
             let why = "a webhook sends alerts in Alertmanager's own format";
             let finding = INCOMPATIBLE_SERVICES.error(title);
             report.push(
@@ -311,10 +316,14 @@ fn check_incompatible_services(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn bridges(view: &View<'_>, report: &mut Report) {
+fn check_bridges(view: &View<'_>, report: &mut Report) {
     let declared = view.by_name();
-    for (alertmanager, own) in view.all::<Alertmanager>() {
-        let hosts: BTreeSet<HostRef> = own.groups.iter().flat_map(Group::hosts).collect();
+    for (alertmanager, own_declaration) in view.all::<Alertmanager>() {
+        let hosts: BTreeSet<HostRef> = own_declaration
+            .groups
+            .iter()
+            .flat_map(Group::hosts)
+            .collect();
         for receiver in &alertmanager.receivers {
             let Channel::Bridge { service, .. } = &receiver.value.channel else {
                 continue;
@@ -335,7 +344,7 @@ fn bridges(view: &View<'_>, report: &mut Report) {
                 format!("`{name}` can use only one of the {instances} instances of `{bridge}`");
             let uses = format!("receiver `{}` uses this bridge", receiver.value);
             report.push(
-                BRIDGES
+                BRIDGE_ADDRESS
                     .error(title)
                     .primary(receiver.value.origin.clone(), uses)
                     .help(format!(

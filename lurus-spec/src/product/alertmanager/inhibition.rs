@@ -3,7 +3,7 @@
 use crate::yaml::{Node, map, seq};
 
 /// Causes that explain every other alert with the same `host`. The first also explains the second.
-const OF_HOST: [(&str, &str); 2] = [
+const HOST_CAUSES: [(&str, &str); 2] = [
     ("HostDown", "HostDown"),
     ("HostDiskExhausted", "HostDown|HostDiskExhausted"),
 ];
@@ -34,7 +34,7 @@ const REMOTE_EFFECTS: [(&str, &str); 11] = [
 ];
 
 pub(super) fn rules() -> Node {
-    let named = |operator: &str, names: &str| format!("alertname{operator}\"{names}\"");
+    let name_matcher = |operator: &str, names: &str| format!("alertname{operator}\"{names}\"");
     let rule = |source: &[&str], target: &str, equal: &[&str]| {
         map([
             ("source_matchers", seq(source.iter().copied())),
@@ -49,26 +49,29 @@ pub(super) fn rules() -> Node {
             &["job", "instance"],
         ),
         rule(
-            &[&named("=", "ServiceUnavailable")],
-            &named("=", "ServiceInstanceNotReady"),
+            &[&name_matcher("=", "ServiceUnavailable")],
+            &name_matcher("=", "ServiceInstanceNotReady"),
             &["service"],
         ),
         rule(
-            &[&named("=~", "HAProxyDown|PgBouncerDown")],
-            &named("=", "ServiceInstanceNotReady"),
+            &[&name_matcher("=~", "HAProxyDown|PgBouncerDown")],
+            &name_matcher("=", "ServiceInstanceNotReady"),
             &["host"],
         ),
     ];
-    rules.extend(OF_HOST.map(|(cause, except)| {
+    rules.extend(HOST_CAUSES.map(|(cause, except)| {
         rule(
-            &[&named("=", cause), r#"host!="""#],
-            &named("!~", except),
+            &[&name_matcher("=", cause), r#"host!="""#],
+            &name_matcher("!~", except),
             &["host"],
         )
     }));
-    rules.extend(
-        REMOTE_EFFECTS
-            .map(|(cause, effects)| rule(&[&named("=~", cause)], &named("=~", effects), &[])),
-    );
+    rules.extend(REMOTE_EFFECTS.map(|(cause, effects)| {
+        rule(
+            &[&name_matcher("=~", cause)],
+            &name_matcher("=~", effects),
+            &[],
+        )
+    }));
     seq(rules)
 }

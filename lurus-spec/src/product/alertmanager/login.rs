@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::component::{Check, Lowering, Rule, SecretDeclaration, View, is_since};
+use crate::component::{Check, Lowering, Rule, SecretDeclaration, View, is_at_least_version};
 use crate::literal::{Duration, Name, SecretName};
 use crate::localization::Words;
 use crate::model::Meta;
@@ -16,7 +16,7 @@ use crate::yaml::{map, seq};
 pub(super) const SCRIPT: &str = "/etc/alertmanager/login.sh";
 
 /// The flag with which `amtool` logs in inside a member. The script writes its file.
-pub(super) const AMTOOL: &str = "--http.config.file=/tmp/amtool.yml";
+pub(super) const AMTOOL_LOGIN_FLAG: &str = "--http.config.file=/tmp/amtool.yml";
 
 pub(super) const FLAGS: [&str; 2] = [
     "--web.config.file=/tmp/web.yml",
@@ -24,12 +24,12 @@ pub(super) const FLAGS: [&str; 2] = [
 ];
 
 /// The first release of Prometheus with `username_file`. An earlier one would show the token to everybody, with its configuration.
-const READS_TOKEN: [u64; 2] = [2, 49];
+const USERNAME_FILE_SINCE: [u64; 2] = [2, 49];
 
 /// The end of the name of the token's secret.
-const TOKEN: &str = "login";
+const TOKEN_SUFFIX: &str = "login";
 
-pub(super) const CLIENTS: Rule = Rule {
+pub(super) const CLIENT_LOGIN: Rule = Rule {
     code: "L1137",
     ensures: "Ensure Prometheus can log in to Alertmanager.",
     explain: r"Alertmanager requires a login, because anybody who reaches it could otherwise silence all alerts. Prometheus reads that
@@ -37,10 +37,10 @@ login from a file, which it can since release 2.49. An older release does not st
 
 Pin a newer release in `spec/images.toml`. A tag without a number, such as `main`, counts as a new release.",
     source: "prometheus/prometheus #12576",
-    check: Check::Described(clients),
+    check: Check::Described(check_client_login),
 };
 
-fn clients(view: &View<'_>, report: &mut Report) {
+fn check_client_login(view: &View<'_>, report: &mut Report) {
     let Some((alertmanager, _)) = view.all::<Alertmanager>().next() else {
         return;
     };
@@ -55,9 +55,9 @@ fn clients(view: &View<'_>, report: &mut Report) {
         .into_iter()
         .filter_map(|name| view.site.inventory.image(name))
     {
-        if !is_since(&pin.image, &READS_TOKEN) {
+        if !is_at_least_version(&pin.image, &USERNAME_FILE_SINCE) {
             report.push(
-                CLIENTS
+                CLIENT_LOGIN
                     .error(format!("{} cannot log in to Alertmanager", pin.written))
                     .primary(pin.origin.clone(), "is older than 2.49")
                     .secondary(alertmanager.meta.name.origin.clone(), "requires a login")
@@ -69,15 +69,15 @@ fn clients(view: &View<'_>, report: &mut Report) {
 
 /// The secret with the token.
 pub(super) fn token(meta: &Meta) -> SecretName {
-    meta.secret(TOKEN)
+    meta.secret(TOKEN_SUFFIX)
 }
 
-pub(super) fn declaration(meta: &Meta) -> SecretDeclaration {
+pub(super) fn declare_token(meta: &Meta) -> SecretDeclaration {
     let purpose = Words::new(
         "the user name for its web UI and API, which takes no password",
         "其 Web 界面和 API 的用户名，密码留空",
     );
-    SecretDeclaration::new(meta, TOKEN, purpose)
+    SecretDeclaration::new(meta, TOKEN_SUFFIX, purpose)
 }
 
 /// The name in the certificates of all members, and of no other program. A pod's address is not known in advance.
@@ -87,20 +87,20 @@ fn gossip_name(name: &Name) -> String {
 
 pub(super) fn certificate(name: &Name) -> Tls {
     let mut tls = Tls::client_with_certificate(Cost::Restart, Cost::Restart);
-    if let Some(serves) = &mut tls.serves {
+    if let Some(serves) = &mut tls.server_certificate {
         serves.names.push(gossip_name(name));
     }
-    tls.also_on(CLUSTER, Handshake::Direct)
+    tls.with_extra_port(CLUSTER, Handshake::Direct)
 }
 
 /// The files beside `alertmanager.yml`.
 pub(super) fn files(name: &Name) -> [ConfigFile; 2] {
-    let own = || map([("cert_file", Tls::CHAIN), ("key_file", Tls::KEY)]);
-    let server = own()
+    let key_pair = || map([("cert_file", Tls::CHAIN), ("key_file", Tls::KEY)]);
+    let server = key_pair()
         .with("client_auth_type", "RequireAndVerifyClientCert")
         .with("client_ca_file", Tls::AUTHORITY)
         .with("client_allowed_sans", seq([gossip_name(name)]));
-    let client = own()
+    let client = key_pair()
         .with("ca_file", Tls::AUTHORITY)
         .with("server_name", gossip_name(name));
     let gossip = map([("tls_server_config", server), ("tls_client_config", client)]);
@@ -125,13 +125,13 @@ pub(super) fn rotation(name: &Name, token: &SecretName, lowering: &Lowering<'_>)
     let members: Vec<Name> = members.map(|member| member.name.clone()).collect();
     Rotation {
         secret: token.clone(),
-        explains: Words::new(
+        explanation: Words::new(
             "Both values work until every client has the new one, so no alert is lost.",
             "在所有客户端换用新值之前，新旧值都有效，因此不会丢失告警。",
         ),
         steps: vec![
             RotationStep::Exec {
-                says: Words::new(
+                description: Words::new(
                     "Let every member accept both values",
                     "让每个成员同时接受新旧值",
                 ),
@@ -140,7 +140,7 @@ pub(super) fn rotation(name: &Name, token: &SecretName, lowering: &Lowering<'_>)
             },
             RotationStep::RecreateClients,
             RotationStep::Recreate {
-                says: Words::new(
+                description: Words::new(
                     "Let the members accept only the new value",
                     "让成员只接受新值",
                 ),

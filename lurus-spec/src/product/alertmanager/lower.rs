@@ -10,23 +10,23 @@ use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, MembershipContract, Resources, Stop, Symbol, Text, Transfer,
     Volume, Workload, checked,
 };
-use crate::product::alertmanager::chat::{TEMPLATES, TITLE};
+use crate::product::alertmanager::chat::{TEMPLATES, TITLE_TEMPLATE};
 use crate::product::alertmanager::receiver::{Channel, Receiver, ReceiverSecret};
 use crate::product::alertmanager::{
-    Alertmanager, CLUSTER, HEARTBEAT, MEMORY, NULL_RECEIVER, WEB, answers, login,
+    Alertmanager, CLUSTER, HEARTBEAT, MEMORY, NULL_RECEIVER, WEB, login, readiness_probe,
 };
 use crate::yaml::{Node, map, seq};
 
 /// The folder of the secret files, kept in memory. It is the only folder of the image that every user may write to.
-const SECRETS: &str = "/tmp";
+const SECRETS_DIR: &str = "/tmp";
 
 const MOUNT: &str = "/etc/alertmanager";
 
 /// The environment variable with the token of the API.
-const LOGIN: &str = "LOGIN";
+const TOKEN_VARIABLE: &str = "LOGIN";
 
 /// The file with the message templates.
-const MESSAGES: &str = "messages.tmpl";
+const TEMPLATES_FILE: &str = "messages.tmpl";
 
 pub(super) fn lower(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Vec<Workload> {
     let meta = &alertmanager.meta;
@@ -37,23 +37,26 @@ pub(super) fn lower(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Vec
         .collect();
     let mut flags = flags(alertmanager, lowering);
     flags.extend(login::FLAGS.map(str::to_owned));
-    let command = ["-c".to_owned(), start(&secrets, &flags)];
+    let command = ["-c".to_owned(), start_command(&secrets, &flags)];
     let env = secrets.iter().map(|(receiver, secret)| {
         let secret = Symbol::Secret(meta.secret(&secret.suffix));
         let value = match &receiver.channel {
             Channel::Webhook { url, .. } => format!("{url}{secret}"),
             Channel::Mail { .. } | Channel::Chat(_) | Channel::Bridge { .. } => secret.token(),
         };
-        (variable(receiver), value.into())
+        (secret_variable(receiver), value.into())
     });
-    let env = env.chain([(checked(LOGIN), Symbol::Secret(login::token(meta)).into())]);
+    let env = env.chain([(
+        checked(TOKEN_VARIABLE),
+        Symbol::Secret(login::token(meta)).into(),
+    )]);
     let configuration = ConfigFile::new(
         "alertmanager.yml",
         Body::yaml(configuration(alertmanager, lowering)),
-        reload(),
+        reload_cost(),
     );
-    let messages = has_messages(alertmanager)
-        .then(|| ConfigFile::new(MESSAGES, Body::Lines(TEMPLATES.into()), reload()));
+    let messages = needs_templates(alertmanager)
+        .then(|| ConfigFile::new(TEMPLATES_FILE, Body::Lines(TEMPLATES.into()), reload_cost()));
     let files = [configuration]
         .into_iter()
         .chain(messages)
@@ -66,7 +69,7 @@ pub(super) fn lower(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Vec
         program: Some("/bin/sh"),
         command: command.into_iter().map(Text::from).collect(),
         env: env.collect::<BTreeMap<EnvName, Text>>(),
-        scratch: vec![checked(SECRETS)],
+        scratch: vec![checked(SECRETS_DIR)],
         config: vec![config],
         tls: Some(login::certificate(name)),
         volumes: vec![Volume {
@@ -75,7 +78,7 @@ pub(super) fn lower(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Vec
             size: Size::mib(256),
         }],
         health: Some(login::health(Duration::secs(30))),
-        live: Some(answers()),
+        liveness: Some(readiness_probe()),
         stop: Stop {
             signal: None,
             grace: Duration::secs(20),
@@ -85,7 +88,7 @@ pub(super) fn lower(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Vec
         // Members tell each other their IP address.
         stable_address: true,
         published: vec![WEB.into()],
-        unprivileged: Some((65_534, 65_534)),
+        unprivileged_user: Some((65_534, 65_534)),
         membership: MembershipContract {
             transfer: Some(Transfer::Rebuilt),
             may_miss_a_restore: true,
@@ -105,7 +108,7 @@ pub(super) fn lower(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Vec
 }
 
 fn flags(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Vec<String> {
-    let own =
+    let with_own_port =
         |address: Symbol, port: &'static str| format!("{address}:{}", Symbol::OwnPort(port.into()));
     let retention = alertmanager.retention_or_default().value;
     let peers = lowering
@@ -117,12 +120,21 @@ fn flags(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Vec<String> {
         "--storage.path=/alertmanager".to_owned(),
         // Alertmanager accepts no unit above the hour here.
         format!("--data.retention={}s", retention.as_secs()),
-        format!("--web.listen-address={}", own(Symbol::OwnBind, WEB)),
-        format!("--web.external-url=http://{}", own(Symbol::OwnAddress, WEB)),
-        format!("--cluster.listen-address={}", own(Symbol::OwnBind, CLUSTER)),
+        format!(
+            "--web.listen-address={}",
+            with_own_port(Symbol::OwnBind, WEB)
+        ),
+        format!(
+            "--web.external-url=http://{}",
+            with_own_port(Symbol::OwnAddress, WEB)
+        ),
+        format!(
+            "--cluster.listen-address={}",
+            with_own_port(Symbol::OwnBind, CLUSTER)
+        ),
         format!(
             "--cluster.advertise-address={}",
-            own(Symbol::OwnIp, CLUSTER)
+            with_own_port(Symbol::OwnIp, CLUSTER)
         ),
     ]
     .into_iter()
@@ -131,41 +143,44 @@ fn flags(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Vec<String> {
 }
 
 /// The environment variable with the secret of a receiver.
-fn variable(receiver: &Receiver) -> EnvName {
+fn secret_variable(receiver: &Receiver) -> EnvName {
     let name = receiver.name.as_str().replace('-', "_").to_uppercase();
     checked(&format!("RECEIVER_{name}"))
 }
 
 /// The file with the secret of a receiver.
 fn secret_file(receiver: &Receiver) -> String {
-    format!("{SECRETS}/{}", receiver.name)
+    format!("{SECRETS_DIR}/{}", receiver.name)
 }
 
 /// The start command. It copies secrets from environment variables to files, because Alertmanager reads them from files only.
-fn start(secrets: &[(&Receiver, ReceiverSecret)], flags: &[String]) -> String {
+fn start_command(secrets: &[(&Receiver, ReceiverSecret)], flags: &[String]) -> String {
     let mut files: String = secrets
         .iter()
         .map(|(receiver, _)| {
             format!(
                 "printf %s \"${}\" > {} || exit 1; ",
-                variable(receiver),
+                secret_variable(receiver),
                 secret_file(receiver)
             )
         })
         .collect();
-    files += &format!("echo \"${LOGIN}\" | sh {} || exit 1; ", login::SCRIPT);
+    files += &format!(
+        "echo \"${TOKEN_VARIABLE}\" | sh {} || exit 1; ",
+        login::SCRIPT
+    );
     format!(
         "umask 077; {files}exec /bin/alertmanager {}",
         flags.join(" ")
     )
 }
 
-fn reload() -> Cost {
+fn reload_cost() -> Cost {
     Cost::Reload("kill -HUP 1".to_owned())
 }
 
 /// Whether a receiver needs the message templates. Webhooks do not: they get the alerts as data.
-fn has_messages(alertmanager: &Alertmanager) -> bool {
+fn needs_templates(alertmanager: &Alertmanager) -> bool {
     let mut receivers = alertmanager.receivers.iter();
     receivers.any(|receiver| match &receiver.value.channel {
         Channel::Mail { .. } | Channel::Chat(_) => true,
@@ -174,9 +189,10 @@ fn has_messages(alertmanager: &Alertmanager) -> bool {
 }
 
 fn configuration(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Node {
-    let templates = has_messages(alertmanager).then(|| seq([format!("{MOUNT}/{MESSAGES}")]));
+    let templates =
+        needs_templates(alertmanager).then(|| seq([format!("{MOUNT}/{TEMPLATES_FILE}")]));
     let wait = alertmanager.group_wait_or_default().value;
-    let again = alertmanager.repeat_interval_or_default().value;
+    let repeat_interval = alertmanager.repeat_interval_or_default().value;
     let receivers = alertmanager.receivers.iter().map(|set| &set.value);
     // A heartbeat from a laptop would hide an outage of production.
     let monitors = receivers
@@ -193,8 +209,8 @@ fn configuration(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Node {
             let severe = Severity::ALL
                 .into_iter()
                 .rev()
-                .filter(|severity| *severity >= receiver.from);
-            severe.map(|severity| route(receiver, severity, wait, again))
+                .filter(|severity| *severity >= receiver.min_severity);
+            severe.map(|severity| route(receiver, severity, wait, repeat_interval))
         });
     let route = map([
         ("receiver", Node::str(NULL_RECEIVER)),
@@ -202,20 +218,20 @@ fn configuration(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Node {
         ("group_by", seq(["alertname", "cluster", "job"])),
         ("group_wait", Node::str(wait.to_string())),
         ("group_interval", Node::str("5m")),
-        ("repeat_interval", Node::str(again.to_string())),
+        ("repeat_interval", Node::str(repeat_interval.to_string())),
     ]);
     let receivers_config =
         receivers.map(|receiver| receiver_config(alertmanager, receiver, lowering));
-    let nobody = map([("name", NULL_RECEIVER)]);
+    let null_receiver = map([("name", NULL_RECEIVER)]);
     map([
         (
             "route",
-            route.with_filled("routes", seq(heartbeats.chain(routes))),
+            route.with_non_empty("routes", seq(heartbeats.chain(routes))),
         ),
         ("inhibit_rules", super::inhibition::rules()),
         (
             "receivers",
-            seq([nobody].into_iter().chain(receivers_config)),
+            seq([null_receiver].into_iter().chain(receivers_config)),
         ),
     ])
     .with_some("templates", templates)
@@ -234,23 +250,31 @@ fn heartbeat_route(receiver: &str) -> Node {
     ])
 }
 
-fn route(receiver: &Receiver, severity: Severity, wait: Duration, again: Duration) -> Node {
-    let (wait, again) = match severity {
-        Severity::Critical => (part(wait, 3), part(again, 4)),
-        Severity::Warning | Severity::Info => (wait, again),
+fn route(
+    receiver: &Receiver,
+    severity: Severity,
+    wait: Duration,
+    repeat_interval: Duration,
+) -> Node {
+    let (wait, repeat_interval) = match severity {
+        Severity::Critical => (
+            divide_duration(wait, 3),
+            divide_duration(repeat_interval, 4),
+        ),
+        Severity::Warning | Severity::Info => (wait, repeat_interval),
     };
     map([
         ("receiver", Node::str(receiver.name.as_str())),
         ("matchers", seq([format!("severity=\"{severity}\"")])),
         ("group_wait", Node::str(wait.to_string())),
-        ("repeat_interval", Node::str(again.to_string())),
+        ("repeat_interval", Node::str(repeat_interval.to_string())),
         // Other receivers get the alert too.
         ("continue", Node::Bool(true)),
     ])
 }
 
-fn part(of: Duration, parts: u64) -> Duration {
-    Duration::millis((of.as_millis() / parts).max(1))
+fn divide_duration(duration: Duration, parts: u64) -> Duration {
+    Duration::millis((duration.as_millis() / parts).max(1))
 }
 
 fn receiver_config(
@@ -288,7 +312,7 @@ fn receiver_config(
                 ])
                 .with_some("auth_username", login)
                 .with_some("auth_password_file", login.map(|_| secret_file(receiver)))
-                .with("headers", map([("Subject", TITLE)])),
+                .with("headers", map([("Subject", TITLE_TEMPLATE)])),
             )
         }
     };

@@ -80,7 +80,7 @@ const NULL_RECEIVER: &str = "nobody";
 const HEARTBEAT: &str = "Heartbeat";
 
 /// The check over the network. The login covers every path, and a probe has no secret.
-fn answers() -> Probe {
+fn readiness_probe() -> Probe {
     Probe {
         port: WEB.into(),
         check: Ask::Tcp,
@@ -114,7 +114,7 @@ impl Component for Alertmanager {
         let members = Group {
             peer_ports: vec![CLUSTER.into()],
             token: Some(login::token(meta)),
-            ready: Some(answers()),
+            readiness: Some(readiness_probe()),
             ..Group::new(name.clone(), place(meta, site, MEMORY, &ports))
         };
         let what = Words::new("one Alertmanager", "任意一个 Alertmanager 成员");
@@ -139,10 +139,10 @@ impl Component for Alertmanager {
                 origin: receiver.origin.clone(),
                 ..SecretDeclaration::new(meta, &secret.suffix, secret.purpose)
             };
-            Some((declared.clone(), (declared.name, secret.from)))
+            Some((declared.clone(), (declared.name, secret.source)))
         });
         let (mut secrets, given): (Vec<_>, _) = secrets.unzip();
-        secrets.push(login::declaration(meta));
+        secrets.push(login::declare_token(meta));
         let mut rules = monitoring::rules(name, members.members.len());
         if self.has_heartbeat() {
             rules = rules.alert(monitoring::heartbeat());

@@ -15,7 +15,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
     let all = format!("{members}x60");
     let member = [("job", "$name"), ("instance", "a")];
     let reloaded = "alertmanager_config_last_reload_successful{$job,instance=\"a\"}";
-    let seen = "alertmanager_cluster_members{$job,instance=\"a\"}";
+    let members_series = "alertmanager_cluster_members{$job,instance=\"a\"}";
     let failed = "alertmanager_notifications_failed_total{$job,instance=\"a\",integration=\"webhook\",reason=\"other\"}";
     RuleGroup::of(name).procedures(&[("AlertmanagerNotificationsFailing", "not-sent"), ("AlertmanagerConfigReloadFailed", "rejected"), ("AlertmanagerDown", "member-fails"), ("AlertmanagerClusterSplit", "members")])
         .record(
@@ -68,8 +68,8 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                     "Members that do not see each other send notifications twice. Check that all members run, and that TCP and UDP pass \
                      between their cluster ports.",
                 )
-                .fires(&[(seen, &alone)], &member)
-                .silent(&[(seen, &all)]),
+                .fires(&[(members_series, &alone)], &member)
+                .silent(&[(members_series, &all)]),
         )
 }
 

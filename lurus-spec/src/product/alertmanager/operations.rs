@@ -12,7 +12,7 @@ pub(super) fn operations(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -
         return Vec::new();
     };
     let data = json!({
-        "amtool": format!("amtool {}", login::AMTOOL),
+        "amtool": format!("amtool {}", login::AMTOOL_LOGIN_FLAG),
         "first": first,
         "login": login::token(&alertmanager.meta).env_name(),
         "receivers": alertmanager.receivers.iter().any(|set| !set.value.is_heartbeat),

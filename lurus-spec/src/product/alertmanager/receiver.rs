@@ -11,7 +11,7 @@ use crate::model::{Refused, Setting, accept_corrected, set_once};
 use crate::plan::checked;
 use crate::product::alertmanager::Alertmanager;
 use crate::product::alertmanager::chat::{Chat, CompanyId};
-use crate::product::common::secrets::digest::without_tokens;
+use crate::product::common::secrets::digest::redact_tokens;
 use crate::report::Origin;
 
 literal! {
@@ -96,7 +96,7 @@ impl Alertmanager {
 pub struct Receiver {
     pub(super) name: Name,
     pub(super) channel: Channel,
-    pub(super) from: Severity,
+    pub(super) min_severity: Severity,
     pub(super) is_heartbeat: bool,
     /// The place in the description that creates it.
     pub(super) origin: Origin,
@@ -286,7 +286,7 @@ impl Receiver {
         Self {
             name,
             channel,
-            from: Severity::Warning,
+            min_severity: Severity::Warning,
             is_heartbeat: false,
             origin: origin.clone(),
             refused,
@@ -338,16 +338,16 @@ impl Receiver {
     /// Gets alerts of this severity and above. The default is warnings and above.
     #[must_use]
     pub fn from(mut self, severity: Severity) -> Self {
-        self.from = severity;
+        self.min_severity = severity;
         self
     }
 
     /// The host outside the cluster that receives the messages, and its port; `None` for a service of the cluster.
     pub(super) fn called(&self) -> Option<(Whereabouts, Port)> {
         match &self.channel {
-            Channel::Webhook { url, .. } => Some(called(url)),
+            Channel::Webhook { url, .. } => Some(url_destination(url)),
             Channel::Chat(chat) => {
-                let (.., host) = chat.facts();
+                let (.., host) = chat.support_info();
                 let host = host.map_or_else(Whereabouts::everywhere, checked);
                 Some((host, HTTPS))
             }
@@ -401,7 +401,7 @@ impl Receiver {
         Some(ReceiverSecret {
             suffix: format!("{name}-{suffix}"),
             purpose,
-            from,
+            source: from,
         })
     }
 }
@@ -410,19 +410,19 @@ const HTTPS: Port = Port::constant(443);
 const HTTP: Port = Port::constant(80);
 
 /// The host and port that a request to a URL reaches.
-fn called(url: &Url) -> (Whereabouts, Port) {
+fn url_destination(url: &Url) -> (Whereabouts, Port) {
     let (scheme, rest) = url.as_str().split_once("://").unwrap_or_default();
     let authority = rest.split(['/', '?', '#']).next().unwrap_or(rest);
     let (host, port) = match authority.rsplit_once(':') {
         Some((host, port)) => (host, port.parse().ok()),
         None => (authority, None),
     };
-    let usual = if scheme == "http" { HTTP } else { HTTPS };
+    let default_port = if scheme == "http" { HTTP } else { HTTPS };
     // An IPv6 address does not parse, and counts as any host.
     let host = host.to_ascii_lowercase().parse();
     (
         host.unwrap_or_else(|_| Whereabouts::everywhere()),
-        port.unwrap_or(usual),
+        port.unwrap_or(default_port),
     )
 }
 
@@ -433,17 +433,18 @@ pub(super) struct ReceiverSecret {
     /// The purpose of the secret.
     pub(super) purpose: Words,
     /// Where to get it.
-    pub(super) from: Words,
+    pub(super) source: Words,
 }
 
-/// The value. If it was refused, records the refusal and returns `instead`.
+/// The value. If it was refused, records the refusal and returns `fallback`.
 fn value_or<T: Literal>(
     refused: &mut Vec<Refused>,
     input: Input<T>,
     origin: &Origin,
-    instead: &str,
+    fallback: &str,
 ) -> T {
-    accept_corrected(refused, "receiver", input, origin.clone()).unwrap_or_else(|| checked(instead))
+    accept_corrected(refused, "receiver", input, origin.clone())
+        .unwrap_or_else(|| checked(fallback))
 }
 
 impl fmt::Display for Receiver {
@@ -457,12 +458,12 @@ impl Nested for Receiver {
         let Self {
             name,
             channel,
-            from,
+            min_severity,
             is_heartbeat,
             origin,
             refused: _,
         } = self;
-        leaves.at(origin);
+        leaves.set_origin(origin);
         leaves.key(name);
         match channel {
             Channel::Webhook { url, token } => {
@@ -471,13 +472,13 @@ impl Nested for Receiver {
                     false => "webhook",
                 };
                 leaves.value("", &kind);
-                leaves.value("url", &without_tokens(url.as_str()));
+                leaves.value("url", &redact_tokens(url.as_str()));
                 leaves.flag("token", *token);
             }
             Channel::Bridge { service, path } => {
                 leaves.value("", &"bridge");
                 leaves.value("service", service);
-                leaves.value("path", &without_tokens(path));
+                leaves.value("path", &redact_tokens(path));
             }
             Channel::Chat(chat) => chat.leaves(leaves),
             Channel::Mail {
@@ -495,6 +496,6 @@ impl Nested for Receiver {
                 leaves.setting("login", user);
             }
         }
-        leaves.value("from", from);
+        leaves.value("from", min_severity);
     }
 }

@@ -3,19 +3,19 @@
 use crate::component::Cluster;
 use crate::component::monitoring::Severity;
 use crate::fixture::{
-    DATA, NODES, Web, cluster, codes, errors, file, on_single_host, plan, runbook_text, started,
-    with_images,
+    DATA, NODES, Web, cluster, codes, errors, file, on_single_host, plan, runbook_text,
+    services_text, with_images,
 };
 use crate::model::{HostRef, OptionCost};
 use crate::product::alertmanager::{Address, Alertmanager, Receiver};
 use crate::settings::Record;
 
-fn with(receivers: impl IntoIterator<Item = Receiver>) -> Cluster {
+fn cluster_with(receivers: impl IntoIterator<Item = Receiver>) -> Cluster {
     with_receivers(cluster(), receivers)
 }
 
 /// The same with this release of Alertmanager.
-fn pinned(tag: &str, receivers: impl IntoIterator<Item = Receiver>) -> Cluster {
+fn with_release(tag: &str, receivers: impl IntoIterator<Item = Receiver>) -> Cluster {
     let image = format!("prom/alertmanager:{tag}");
     let cluster = Cluster::new("test", with_images(&[("alertmanager", image.as_str())]));
     with_receivers(
@@ -54,7 +54,7 @@ fn less_time_for_silences_is_a_danger_to_data() {
 
 #[test]
 fn people_are_told_by_severity() {
-    let cluster = with([
+    let cluster = cluster_with([
         Receiver::webhook("oncall", "https://chat.example.com/hooks/?key=")
             .token()
             .from(Severity::Critical),
@@ -74,8 +74,9 @@ fn people_are_told_by_severity() {
 
 #[test]
 fn what_is_secret_is_in_variables_and_files_in_memory_only() {
-    let cluster = with([Receiver::webhook("oncall", "https://chat.example.com/hooks/").token()]);
-    let started_as = started(&cluster, "node-1");
+    let cluster =
+        cluster_with([Receiver::webhook("oncall", "https://chat.example.com/hooks/").token()]);
+    let started_as = services_text(&cluster, "node-1");
     for part in [
         "RECEIVER_ONCALL: \"https://chat.example.com/hooks/${ALERTMANAGER_ONCALL_TOKEN:?",
         "> /tmp/oncall || exit 1",
@@ -88,9 +89,9 @@ fn what_is_secret_is_in_variables_and_files_in_memory_only() {
 
 #[test]
 fn members_have_the_same_text() {
-    let cluster = with([]);
+    let cluster = cluster_with([]);
     assert_eq!(configuration(&cluster, 1), configuration(&cluster, 2));
-    let started_as = started(&cluster, "node-2");
+    let started_as = services_text(&cluster, "node-2");
     for flag in [
         "--cluster.advertise-address=10.0.1.12:9094",
         "--cluster.peer=10.0.1.11:9094",
@@ -104,13 +105,17 @@ fn members_have_the_same_text() {
 fn what_a_receiver_cannot_be_is_a_finding() {
     for (name, url) in [("a", "chat.example.com"), ("A b", "https://a")] {
         let webhook = Receiver::webhook(name, url);
-        assert_eq!(codes(&with([webhook])), ["error L0102"], "{name}, {url}");
+        assert_eq!(
+            codes(&cluster_with([webhook])),
+            ["error L0102"],
+            "{name}, {url}"
+        );
     }
     let sender = "ops@example.com\nBcc: x@y.zz";
     let mail = Receiver::email("a", "ops", sender, "mail example", 0);
-    assert_eq!(codes(&with([mail])), ["error L0102"; 4]);
+    assert_eq!(codes(&cluster_with([mail])), ["error L0102"; 4]);
     let nowhere = Receiver::telegram("a", 0);
-    assert_eq!(codes(&with([nowhere])), ["error L0102"]);
+    assert_eq!(codes(&cluster_with([nowhere])), ["error L0102"]);
 }
 
 #[test]
@@ -133,7 +138,7 @@ fn addresses_of_mail_are_plain() {
 
 #[test]
 fn every_chat_has_its_own_words_and_its_secret_in_a_file() {
-    let cluster = pinned(
+    let cluster = with_release(
         "v0.31.0",
         [
             Receiver::slack("slack"),
@@ -155,7 +160,7 @@ fn every_chat_has_its_own_words_and_its_secret_in_a_file() {
 
 #[test]
 fn given_secrets_are_never_generated_and_say_where_they_are() {
-    let cluster = with([
+    let cluster = cluster_with([
         Receiver::slack("oncall"),
         Receiver::webhook("room", "https://chat.example.com/hooks/").token(),
         Receiver::email("team", "a@b.de", "c@b.de", "mail.b.de", 587).login("c@b.de"),
@@ -182,7 +187,7 @@ fn given_secrets_are_never_generated_and_say_where_they_are() {
 
 #[test]
 fn a_chat_needs_a_release_that_knows_it() {
-    let with = |tag: &str, receiver| errors(&pinned(tag, [receiver]));
+    let with = |tag: &str, receiver| errors(&with_release(tag, [receiver]));
     let refused = ["error L1132"];
     assert!(with("v0.26.0", Receiver::slack("a")).is_empty());
     assert!(with("v0.26.0", Receiver::telegram("a", 1)).is_empty());
@@ -198,7 +203,7 @@ fn a_chat_needs_a_release_that_knows_it() {
     // A tag that says nothing is believed to be new.
     assert!(with("nightly", wecom(company)).is_empty());
     let webhook = || Receiver::webhook("a", "https://chat.example.com/");
-    let warned = codes(&pinned("v0.27.0", [webhook().token()]));
+    let warned = codes(&with_release("v0.27.0", [webhook().token()]));
     assert!(warned.contains(&"warning L1132".to_owned()), "{warned:?}");
     assert!(with("v0.27.0", webhook()).is_empty());
     assert!(with("v0.28.0", webhook().token()).is_empty());
@@ -206,7 +211,7 @@ fn a_chat_needs_a_release_that_knows_it() {
 
 #[test]
 fn a_webhook_does_not_lead_to_a_chat() {
-    let strange = |url: &'static str| codes(&with([Receiver::webhook("a", url)]));
+    let strange = |url: &'static str| codes(&cluster_with([Receiver::webhook("a", url)]));
     for url in [
         "https://hooks.slack.com/services/",
         "https://HOOKS.slack.com/services/T0/",
@@ -262,8 +267,8 @@ fn a_bridge_is_told_at_the_address_beside_each_member() {
 #[test]
 fn the_book_says_what_to_enter_and_that_alerts_without_a_receiver_are_lost() {
     let unheard = "**nobody is notified**";
-    assert!(runbook_text(&with([])).contains(unheard));
-    let runbook = |receiver| runbook_text(&with([receiver]));
+    assert!(runbook_text(&cluster_with([])).contains(unheard));
+    let runbook = |receiver| runbook_text(&cluster_with([receiver]));
     let slack = runbook(Receiver::slack("oncall"));
     assert!(slack.contains("| `ALERTMANAGER_ONCALL_HOOK=` | the full URL"));
     let plain = runbook(Receiver::webhook("oncall", "https://chat.example.com/"));
@@ -272,7 +277,7 @@ fn the_book_says_what_to_enter_and_that_alerts_without_a_receiver_are_lost() {
 
 #[test]
 fn members_are_let_out_to_whom_they_tell() {
-    let cluster = with([
+    let cluster = cluster_with([
         Receiver::slack("oncall"),
         Receiver::mattermost("team"),
         Receiver::webhook("log", "http://10.0.0.9:8080/"),
@@ -299,7 +304,7 @@ fn members_are_let_out_to_whom_they_tell() {
 
 #[test]
 fn local_sends_no_heartbeat() {
-    let cluster = with([Receiver::heartbeat("outside", "https://ping.example.com/1")]);
+    let cluster = cluster_with([Receiver::heartbeat("outside", "https://ping.example.com/1")]);
     let text = file(
         &cluster,
         "local/config/alertmanager-1/alertmanager/alertmanager.yml",
@@ -315,7 +320,7 @@ fn local_sends_no_heartbeat() {
 #[test]
 fn the_heartbeat_goes_only_to_its_monitor_which_gets_nothing_else() {
     let team = Receiver::webhook("team", "https://chat.example.com/").from(Severity::Info);
-    let cluster = with([
+    let cluster = cluster_with([
         team,
         Receiver::heartbeat("outside", "https://ping.example.com/1"),
     ]);
@@ -347,5 +352,5 @@ fn the_heartbeat_goes_only_to_its_monitor_which_gets_nothing_else() {
 fn a_renewal_verifies_the_certificate_of_gossip() {
     let tls = super::login::certificate(&crate::plan::checked("alertmanager"));
     let direct = (super::CLUSTER.into(), crate::plan::Handshake::Direct);
-    assert_eq!(tls.serves.unwrap().other_ports, [direct]);
+    assert_eq!(tls.server_certificate.unwrap().other_ports, [direct]);
 }

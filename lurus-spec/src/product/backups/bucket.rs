@@ -42,7 +42,7 @@ literal! {
 }
 
 /// The region that stores expect when they have none.
-const NO_REGION: &str = "us-east-1";
+const DEFAULT_REGION: &str = "us-east-1";
 
 /// The object stores whose set-up differs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,7 +75,7 @@ impl Bucket {
         let store: Option<StoreUrl> = accept(&mut refused, "s3", store.into(), origin.clone());
         let name: Option<BucketName> = accept(&mut refused, "s3", name.into(), origin.clone());
         if let (Some(store), Some(name)) = (&store, &name)
-            && let Some(alone) = without(store, name)
+            && let Some(alone) = strip_bucket(store, name)
         {
             refused.push(Refused {
                 option: "s3",
@@ -86,7 +86,12 @@ impl Bucket {
             });
         }
         Self {
-            region: checked(store.as_ref().and_then(region_in).unwrap_or(NO_REGION)),
+            region: checked(
+                store
+                    .as_ref()
+                    .and_then(aws_region)
+                    .unwrap_or(DEFAULT_REGION),
+            ),
             store,
             name,
             is_virtual_hosted: false,
@@ -112,7 +117,7 @@ impl Bucket {
     pub fn virtual_hosted(mut self) -> Self {
         self.is_virtual_hosted = true;
         if let (Some(store), Some(name)) = (&self.store, &self.name)
-            && let Some(why) = not_virtual_hosted(store, name)
+            && let Some(why) = virtual_host_problem(store, name)
         {
             self.refused.push(Refused {
                 option: "s3",
@@ -136,7 +141,11 @@ impl Bucket {
 
     /// Makes findings about its address and its name speak of this option.
     pub(super) fn for_option(mut self, option: &'static str) -> Self {
-        for refused in self.refused.iter_mut().filter(|own| own.option == "s3") {
+        for refused in self
+            .refused
+            .iter_mut()
+            .filter(|refusal| refusal.option == "s3")
+        {
             refused.option = option;
         }
         self
@@ -181,7 +190,7 @@ impl Bucket {
     }
 
     pub(super) fn provider(&self) -> Provider {
-        match parts(self.store()) {
+        match split_host_port(self.store()) {
             Some((host, _)) if host.ends_with(".amazonaws.com") => Provider::Aws,
             Some((host, _)) if host.ends_with(".backblazeb2.com") => Provider::Backblaze,
             Some((host, _)) if host.ends_with(".your-objectstorage.com") => Provider::Hetzner,
@@ -192,18 +201,18 @@ impl Bucket {
     /// Whether both name one bucket, however their addresses are spelled. AWS has one namespace for all regions.
     pub(super) fn is_same(&self, other: &Self) -> bool {
         let is_at_aws = |bucket: &Self| bucket.provider() == Provider::Aws;
-        let is_same_store = parts(self.store()) == parts(other.store());
+        let is_same_store = split_host_port(self.store()) == split_host_port(other.store());
         self.name() == other.name() && (is_same_store || is_at_aws(self) && is_at_aws(other))
     }
 
     /// The name or the IP address of the store; `None` if it was refused.
     pub(super) fn host(&self) -> Option<&str> {
-        parts(self.store()).map(|(host, _)| host)
+        split_host_port(self.store()).map(|(host, _)| host)
     }
 
     /// Where requests go: a name or an address, and the port there. `None` if the text was refused.
     pub(super) fn endpoint(&self) -> Option<(Whereabouts, Port)> {
-        let (host, port) = parts(self.store())?;
+        let (host, port) = split_host_port(self.store())?;
         let host = match self.is_virtual_hosted {
             true => format!("{}.{host}", self.name()),
             false => host.to_owned(),
@@ -241,8 +250,8 @@ impl Nested for Bucket {
 }
 
 /// The region in an address of AWS, such as `https://s3.eu-central-1.amazonaws.com`.
-fn region_in(store: &StoreUrl) -> Option<&str> {
-    let (host, _) = parts(store.as_str())?;
+fn aws_region(store: &StoreUrl) -> Option<&str> {
+    let (host, _) = split_host_port(store.as_str())?;
     let (_, rest) = host.split_once("s3.")?;
     let rest = rest.trim_prefix("dualstack.");
     let (region, domain) = rest.split_once('.')?;
@@ -251,22 +260,24 @@ fn region_in(store: &StoreUrl) -> Option<&str> {
 }
 
 /// The address of AWS without the bucket, if it begins with it. Elsewhere, a store may have the name of one of its buckets.
-fn without(store: &StoreUrl, bucket: &BucketName) -> Option<String> {
+fn strip_bucket(store: &StoreUrl, bucket: &BucketName) -> Option<String> {
     let (scheme, host) = store.as_str().split_once("://")?;
-    let alone = host.strip_prefix(bucket.as_str())?.strip_prefix('.')?;
-    let is_aws = alone.starts_with("s3") && alone.contains(".amazonaws.com");
-    is_aws.then(|| format!("{scheme}://{alone}"))
+    let without_bucket = host.strip_prefix(bucket.as_str())?.strip_prefix('.')?;
+    let is_aws = without_bucket.starts_with("s3") && without_bucket.contains(".amazonaws.com");
+    is_aws.then(|| format!("{scheme}://{without_bucket}"))
 }
 
 /// Why `BUCKET.HOST` cannot be the address of a bucket.
-fn not_virtual_hosted(store: &StoreUrl, bucket: &BucketName) -> Option<String> {
-    let (host, _) = parts(store.as_str())?;
+fn virtual_host_problem(store: &StoreUrl, bucket: &BucketName) -> Option<String> {
+    let (host, _) = split_host_port(store.as_str())?;
     let prefix = format!("{bucket}.");
     if host.parse::<Ipv4Addr>().is_ok() {
         Some("`.virtual_hosted()` needs a host name: write one, or remove that call".to_owned())
     } else if host.starts_with(&prefix) {
-        let alone = store.as_str().replacen(&prefix, "", 1);
-        Some(format!("leave the bucket out of the address: `{alone}`"))
+        let without_bucket = store.as_str().replacen(&prefix, "", 1);
+        Some(format!(
+            "leave the bucket out of the address: `{without_bucket}`"
+        ))
     } else if bucket.as_str().contains('.') && store.as_str().starts_with("https:") {
         Some(format!(
             "no wildcard certificate covers `{prefix}{host}`: use a bucket without dots, or remove `.virtual_hosted()`"
@@ -277,7 +288,7 @@ fn not_virtual_hosted(store: &StoreUrl, bucket: &BucketName) -> Option<String> {
 }
 
 /// The host and the port of an address.
-fn parts(store: &str) -> Option<(&str, Port)> {
+fn split_host_port(store: &str) -> Option<(&str, Port)> {
     let (host, usual) = match store.split_once("://")? {
         ("https", host) => (host, 443),
         ("http", host) => (host, 80),
@@ -292,7 +303,7 @@ fn parts(store: &str) -> Option<(&str, Port)> {
 fn check_store(text: &str) -> Result<(), LiteralError> {
     // A network is a destination too, but no server.
     let is_one = |host: &str| !host.contains('/') && host.parse::<Whereabouts>().is_ok();
-    if parts(text).is_some_and(|(host, _)| is_one(host)) {
+    if split_host_port(text).is_some_and(|(host, _)| is_one(host)) {
         return Ok(());
     }
     Err(LiteralError::not_a(

@@ -7,46 +7,46 @@ use crate::literal::Name;
 use crate::localization::Words;
 use crate::markdown::Markdown;
 use crate::plan::{DriftCheck, Rotation, RotationStep};
-use crate::product::backups::operations::program;
+use crate::product::backups::operations::backup_command;
 use crate::product::backups::{Backups, Offsite};
 
-pub(super) fn comparisons(backups: &Backups, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
-    let mut comparisons = vec![DriftCheck {
+pub(super) fn drift_checks(backups: &Backups, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+    let mut checks = vec![DriftCheck {
         what: Words::new("stores and their backups", "存储及其备份"),
-        members: repository(backups, lowering),
-        command: words("compare"),
+        members: repository_member(backups, lowering),
+        command: command_args("compare"),
     }];
-    comparisons.extend(
+    checks.extend(
         Offsite::of(backups, &lowering.site)
-            .map(|offsite_config| offsite_config.comparison(lowering)),
+            .map(|offsite_config| offsite_config.drift_check(lowering)),
     );
-    comparisons
+    checks
 }
 
 pub(super) fn rotations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Rotation> {
     let recreate = || {
         let repository = RotationStep::Recreate {
-            says: Words::new("Give the new value to the repository", "把新值交给备份仓库"),
-            members: repository(backups, lowering),
+            description: Words::new("Give the new value to the repository", "把新值交给备份仓库"),
+            members: repository_member(backups, lowering),
         };
         vec![repository, RotationStep::RecreateClients]
     };
-    let rotation = |suffix, explains, rotation_steps| Rotation {
+    let rotation = |suffix, explanation, rotation_steps| Rotation {
         secret: backups.meta.secret(suffix),
-        explains,
+        explanation,
         steps: rotation_steps,
     };
     let renew = RotationStep::Exec {
-        says: Words::new(
+        description: Words::new(
             "Re-encrypt the repository's keys with the new passphrase",
             "用新口令重新加密备份仓库的密钥",
         ),
-        members: repository(backups, lowering),
-        command: words("renew"),
+        members: repository_member(backups, lowering),
+        command: command_args("renew"),
     };
     let stores = backups.stores(&lowering.site);
-    let mut means = stores.iter().map(|store| &store.backup.means);
-    let archives = means.any(|means| matches!(means, Means::Archive(_)));
+    let mut methods = stores.iter().map(|store| &store.backup.means);
+    let archives = methods.any(|methods| matches!(methods, Means::Archive(_)));
     let link = Words::new(
         "PostgreSQL keeps working. Until all of its members and the repository have the new value, the members queue their WAL, and archive it afterwards. A backup that runs in that time fails.",
         "PostgreSQL 照常工作。在其所有成员和备份仓库都换上新值之前，WAL 暂存在成员中，之后再归档。期间运行的备份会失败。",
@@ -59,7 +59,7 @@ pub(super) fn rotations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Rotat
         rotation("link", link, recreate()),
         rotation(
             "pass",
-            pass(backups, archives),
+            passphrase_explanation(backups, archives),
             keep.chain([renew]).chain(recreate()).collect(),
         ),
     ];
@@ -80,7 +80,7 @@ pub(super) fn rotations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Rotat
 }
 
 /// What a new passphrase costs, and what it protects.
-fn pass(backups: &Backups, archives: bool) -> Words {
+fn passphrase_explanation(backups: &Backups, archives: bool) -> Words {
     let place = backups.passphrase_stored.as_ref();
     let place = place.map_or_else(
         || "?".to_owned(),
@@ -104,12 +104,12 @@ fn pass(backups: &Backups, archives: bool) -> Words {
 }
 
 /// The member that keeps the backups.
-fn repository(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Name> {
+fn repository_member(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Name> {
     let members = lowering.members(&backups.meta.name.value).iter();
     members.map(|member| member.name.clone()).collect()
 }
 
-fn words(word: &str) -> Vec<String> {
-    let args = program([word]).into_iter();
+fn command_args(word: &str) -> Vec<String> {
+    let args = backup_command([word]).into_iter();
     args.map(str::to_owned).collect()
 }

@@ -2,25 +2,28 @@
 
 use std::collections::BTreeMap;
 
-use crate::component::{Check, Component, Data, Declaration, Promise, Rule, View, at_each, ticked};
+use crate::component::{
+    Check, Component, Data, Declaration, Promise, Rule, View, backticked, label_origins,
+};
 use crate::literal::{Duration, Name, Size};
 use crate::model::{Described as _, ImagePin, Setting};
-use crate::product::backups::common::days;
+use crate::product::backups::common::whole_days;
 use crate::product::backups::{Backups, IMAGE};
 use crate::product::postgres::{
-    CITUS, POSTGRES, backrest, names_backrest, needs_newer_base, tag_with, with_programs,
+    CITUS, POSTGRES, backrest_release, mentions_backrest, needs_newer_base, tag_with_backrest,
+    with_programs,
 };
 use crate::report::{Diagnostic, Origin, Report};
 use crate::versions::is_valkey;
 
 /// The rules of this product, by code.
 pub(crate) const RULES: &[Rule] = &[
-    STORES,
+    HAS_STORES,
     ONE_HOST,
-    PASS,
+    PASSPHRASE_LOCATION,
     CAPACITY,
-    ARCHIVES,
-    PROGRAM,
+    ARCHIVE_INTERVAL,
+    BACKUP_PROGRAM,
     RETENTION,
     SCHEDULE,
     super::claims::DATA_FITS,
@@ -29,7 +32,7 @@ pub(crate) const RULES: &[Rule] = &[
     super::offsite::check::UNIQUE_BUCKET,
 ];
 
-const STORES: Rule = Rule {
+const HAS_STORES: Rule = Rule {
     code: "L1301",
     ensures: "Ensure something is backed up, and that it is in the cluster, has data that can be backed up, and is backed up only once.",
     explain: r#"`Backups::new("backups").of(&pg)` backs up `pg`. If `pg` was never added to the cluster, or if it has no data of
@@ -41,7 +44,7 @@ PostgreSQL archives its WAL to one place only, so two components cannot both bac
 
 Leave out the line, or add the component to the cluster. In a component of your own, implement `Component::data`."#,
     source: "the meaning of `of`; PostgreSQL 16, continuous archiving: `archive_command` is one command",
-    check: Check::Described(stores),
+    check: Check::Described(check_stores),
 };
 
 const ONE_HOST: Rule = Rule {
@@ -53,10 +56,10 @@ The repository is therefore one folder, on one host, and a second host in the li
 If losing this host must not lose the backups, copy them to a bucket outside the cluster with `.offsite(…)`, or
 choose a host that carries no member of the components that are backed up.",
     source: "pgBackRest, configuration: a repository is one path or one bucket",
-    check: Check::Described(one_host),
+    check: Check::Described(check_one_host),
 };
 
-const PASS: Rule = Rule {
+const PASSPHRASE_LOCATION: Rule = Rule {
     code: "L1303",
     ensures: "Ensure the description says where the backup passphrase is stored outside the cluster.",
     explain: r#"Backups are encrypted, so that the disk or the bucket alone does not give the data away. The passphrase is a secret of the
@@ -66,7 +69,7 @@ Store the value of the secret `<backups>-pass` somewhere else, such as in the te
 safe, and write down where: `.passphrase_stored("the safe of the operations team")`. The runbook prints this in its
 procedure for restoring a lost site. Keep your applications' keys in the same place, because no backup has them."#,
     source: "pgBackRest, repo-cipher-pass: without it a repository cannot be read",
-    check: Check::Described(pass),
+    check: Check::Described(check_passphrase_location),
 };
 
 const CAPACITY: Rule = Rule {
@@ -88,7 +91,7 @@ Write a larger `.disk(…)`, a shorter `.keep(…)`, or the real sizes if the da
     check: Check::Described(check_capacity),
 };
 
-const ARCHIVES: Rule = Rule {
+const ARCHIVE_INTERVAL: Rule = Rule {
     code: "L1305",
     ensures: "Ensure the WAL archiving interval is a whole number of seconds, and at least 10 seconds.",
     explain: r"PostgreSQL writes WAL in segments of 16 MB and archives each one when it is full. `.archives(…)` is the longest time before it
@@ -99,10 +102,10 @@ a day.
 Write at least 10 seconds; a minute is usual. Data that must survive the loss of a member without any gap needs a
 synchronous replica, not a shorter interval.",
     source: "PostgreSQL 16, archive_timeout: very short values bloat the archive",
-    check: Check::Described(archives),
+    check: Check::Described(check_archive_interval),
 };
 
-const PROGRAM: Rule = Rule {
+const BACKUP_PROGRAM: Rule = Rule {
     code: "L1306",
     ensures: "Ensure images that make backups, or are backed up, have the backup programs, in compatible releases.",
     explain: r"No registry offers the PostgreSQL member image or the backup image, so a Dockerfile is generated for each. Both install pgBackRest
@@ -121,7 +124,7 @@ The image has the programs of either Redis or Valkey, which do not read all of e
 Write the line that the finding names into `spec/images.toml`, and build the image before you start members with it. This rule does
 not check components that name their own image with `.image(…)`.",
     source: "pgBackRest release notes of 2.59 and 2.59.1; seen: 2.60.0 and 2.45 refuse each other",
-    check: Check::Described(program),
+    check: Check::Described(check_backup_program),
 };
 
 const RETENTION: Rule = Rule {
@@ -177,11 +180,11 @@ fn check_schedule(view: &View<'_>, report: &mut Report) {
 }
 
 /// The oldest release of pgBackRest that keeps up with the failovers of Patroni.
-const OLDEST: [u64; 3] = [2, 59, 1];
+const MIN_PGBACKREST: [u64; 3] = [2, 59, 1];
 /// A release that a finding proposes.
 const SUGGESTED_RELEASE: &str = "2.60.1";
 
-fn stores(view: &View<'_>, report: &mut Report) {
+fn check_stores(view: &View<'_>, report: &mut Report) {
     // A target may leave components out, for a reason of its own.
     if view.site.platform.is_some() {
         return;
@@ -195,7 +198,7 @@ fn stores(view: &View<'_>, report: &mut Report) {
         } = &backups.meta.name;
         if backups.of.is_empty() {
             report.push(
-                STORES
+                HAS_STORES
                     .error(format!("`{keeper}` backs up nothing"))
                     .primary(described_at.clone(), "no component is named")
                     .help("add each component to back up, such as `.of(&pg)`"),
@@ -206,7 +209,7 @@ fn stores(view: &View<'_>, report: &mut Report) {
             places.push((origin, format!("`{keeper}` backs it up")));
             if !declared.contains_key(value) {
                 let title = format!("`{keeper}` backs up `{value}`, which is not in the cluster");
-                let finding = STORES.error(title);
+                let finding = HAS_STORES.error(title);
                 report.push(finding.primary(origin.clone(), "there is nothing to back up").help(
                     format!("add `{value}` to this cluster with `cluster.add(…)`, or leave it out here"),
                 ));
@@ -231,17 +234,17 @@ fn stores(view: &View<'_>, report: &mut Report) {
                         .to_owned(),
                 ),
             };
-            let finding = STORES.error(title).primary(origin.clone(), why);
+            let finding = HAS_STORES.error(title).primary(origin.clone(), why);
             report.push(finding.help(help));
         }
     }
     for (store, places) in kept.into_iter().filter(|(_, places)| places.len() > 1) {
-        let finding = STORES.error(format!("`{store}` is backed up {} times", places.len()));
-        report.push(at_each(finding, places).help("keep one of these lines"));
+        let finding = HAS_STORES.error(format!("`{store}` is backed up {} times", places.len()));
+        report.push(label_origins(finding, places).help("keep one of these lines"));
     }
 }
 
-fn one_host(view: &View<'_>, report: &mut Report) {
+fn check_one_host(view: &View<'_>, report: &mut Report) {
     for (backups, _) in view.all::<Backups>() {
         let meta = &backups.meta;
         let count = meta.hosts().len();
@@ -262,7 +265,7 @@ fn one_host(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn pass(view: &View<'_>, report: &mut Report) {
+fn check_passphrase_location(view: &View<'_>, report: &mut Report) {
     for (backups, _) in view.all::<Backups>() {
         if backups.passphrase_stored.is_some() {
             continue;
@@ -270,7 +273,7 @@ fn pass(view: &View<'_>, report: &mut Report) {
         let name = &backups.meta.name;
         let secret = backups.meta.secret("pass");
         report.push(
-            PASS.error(format!(
+            PASSPHRASE_LOCATION.error(format!(
                 "the passphrase of `{}` exists only in the cluster",
                 name.value
             ))
@@ -288,8 +291,8 @@ fn check_capacity(view: &View<'_>, report: &mut Report) {
         let (disk, origin) = backups.disk_or_default().into_parts();
         let data = backups.data_or_default().value;
         let changes = backups.changes_or_default().value;
-        let retention = days(backups.keep_or_default().value);
-        let (backups_kept, logged) = backups.retained(&view.site);
+        let retention = whole_days(backups.keep_or_default().value);
+        let (backups_kept, logged) = backups.max_retention(&view.site);
         let with_log_of = |days| {
             let copies = data.saturating_mul(backups_kept + 2);
             copies.saturating_add(changes.saturating_mul(days))
@@ -329,26 +332,27 @@ fn check_capacity(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn archives(view: &View<'_>, report: &mut Report) {
-    const SHORTEST: Duration = Duration::secs(10);
+fn check_archive_interval(view: &View<'_>, report: &mut Report) {
+    const MIN_ARCHIVE_INTERVAL: Duration = Duration::secs(10);
     for (backups, _) in view.all::<Backups>() {
         let name = &backups.meta.name.value;
         let (longest, origin) = backups.archives_or_default().into_parts();
-        let why = if longest < SHORTEST {
-            format!("must be at least {SHORTEST}")
+        let why = if longest < MIN_ARCHIVE_INTERVAL {
+            format!("must be at least {MIN_ARCHIVE_INTERVAL}")
         } else if !longest.as_millis().is_multiple_of(1000) {
             "PostgreSQL accepts whole seconds only".to_owned()
         } else {
             continue;
         };
-        let mended = Duration::secs(longest.as_millis().div_ceil(1000)).max(SHORTEST);
+        let suggested =
+            Duration::secs(longest.as_millis().div_ceil(1000)).max(MIN_ARCHIVE_INTERVAL);
         report.push(
-            ARCHIVES
+            ARCHIVE_INTERVAL
                 .error(format!(
                     "PostgreSQL cannot archive WAL to `{name}` every {longest}"
                 ))
                 .primary(origin, why)
-                .help(format!("write `.archives(\"{mended}\")`")),
+                .help(format!("write `.archives(\"{suggested}\")`")),
         );
     }
 }
@@ -389,13 +393,13 @@ fn check_retention(view: &View<'_>, report: &mut Report) {
 /// An image that has to contain pgBackRest, and the components that need it.
 type RequiredImage<'v> = (&'v ImagePin, Vec<(&'v Name, &'v Origin)>);
 
-fn program(view: &View<'_>, report: &mut Report) {
+fn check_backup_program(view: &View<'_>, report: &mut Report) {
     let all = view.all::<Backups>();
     for (backups, _) in all.filter(|(backups, _)| backups.meta.image.is_none()) {
-        report.extend(baseless(view, backups));
+        report.extend(missing_base_finding(view, backups));
         let stores = backups.of.iter();
-        report.extend(stores.filter_map(|store| unnumbered(view, backups, store)));
-        report.extend(on_old_base(view, backups));
+        report.extend(stores.filter_map(|store| unversioned_image_finding(view, backups, store)));
+        report.extend(old_base_findings(view, backups));
     }
     report.extend(mixed_redis_and_valkey(view));
     let mut images: BTreeMap<&str, RequiredImage<'_>> = BTreeMap::new();
@@ -406,7 +410,7 @@ fn program(view: &View<'_>, report: &mut Report) {
         component.kind() == Backups::KIND || stores.contains(&name)
     });
     for (component, declaration) in backed_up {
-        for image in built(*component, declaration) {
+        for image in built_images(*component, declaration) {
             // `L0404` reports images that are not pinned.
             let Some(pin) = view.site.inventory.image(image) else {
                 continue;
@@ -416,8 +420,11 @@ fn program(view: &View<'_>, report: &mut Report) {
             needed_by.push((&name.value, &name.origin));
         }
     }
-    let releases = images.values().map(|(pin, _)| backrest(&pin.image));
-    let newest = releases.flatten().max().filter(|newest| *newest >= OLDEST);
+    let releases = images.values().map(|(pin, _)| backrest_release(&pin.image));
+    let newest = releases
+        .flatten()
+        .max()
+        .filter(|newest| *newest >= MIN_PGBACKREST);
     let good = newest.map_or_else(|| SUGGESTED_RELEASE.to_owned(), format_release);
     for (image, needed) in images {
         report.extend(missing_program(image, needed, newest, &good));
@@ -433,7 +440,7 @@ fn mixed_redis_and_valkey(view: &View<'_>) -> Option<Diagnostic> {
     let (valkey, redis): (Vec<_>, Vec<_>) = pins.partition(|pin| is_valkey(&pin.image));
     let (valkey, redis) = valkey.first().zip(redis.first())?;
     Some(
-        PROGRAM
+        BACKUP_PROGRAM
             .warning("the backup image cannot have the tools of both Redis and Valkey")
             .primary(valkey.origin.clone(), "a store with backups runs Valkey")
             .primary(redis.origin.clone(), "another one runs Redis")
@@ -443,16 +450,16 @@ fn mixed_redis_and_valkey(view: &View<'_>) -> Option<Diagnostic> {
 }
 
 /// The findings about stores whose programs do not run on the base of the backup image.
-fn on_old_base(view: &View<'_>, backups: &Backups) -> Vec<Diagnostic> {
+fn old_base_findings(view: &View<'_>, backups: &Backups) -> Vec<Diagnostic> {
     let name = &backups.meta.name.value;
     let found = view.declared.iter().filter_map(|(store, _)| {
         let store_name = &store.meta().name.value;
-        backups.of.iter().find(|of| of.value == *store_name)?;
+        backups.of.iter().find(|store_setting| store_setting.value == *store_name)?;
         let (pin, base, debian) = needs_newer_base(*store, &view.site)?;
         let release = base.written.tag().split('-').next()?;
         let wanted = format!("{}:{release}-{debian}", base.written.repository());
         Some(
-            PROGRAM
+            BACKUP_PROGRAM
                 .error(format!("`{name}` cannot run the backup tools of `{store_name}`"))
                 .primary(pin.origin.clone(), format!("its tools need Debian {debian}"))
                 .secondary(base.origin.clone(), "the backup image is built on this image")
@@ -468,7 +475,7 @@ fn on_old_base(view: &View<'_>, backups: &Backups) -> Vec<Diagnostic> {
 }
 
 /// The finding about backups whose image cannot be built. Where PostgreSQL runs, its own rules report that.
-fn baseless(view: &View<'_>, backups: &Backups) -> Option<Diagnostic> {
+fn missing_base_finding(view: &View<'_>, backups: &Backups) -> Option<Diagnostic> {
     let Setting {
         value: name,
         origin,
@@ -482,7 +489,7 @@ fn baseless(view: &View<'_>, backups: &Backups) -> Option<Diagnostic> {
         return None;
     }
     let finding = match view.site.inventory.image(POSTGRES.image) {
-        None => PROGRAM
+        None => BACKUP_PROGRAM
             .error(format!(
                 "the base image of `{name}` is not in the inventory"
             ))
@@ -490,10 +497,10 @@ fn baseless(view: &View<'_>, backups: &Backups) -> Option<Diagnostic> {
                 origin.clone(),
                 format!("its image is built on the {} image", POSTGRES.server),
             ),
-        Some(pin) if (POSTGRES.major)(&pin.image.version()).is_none() => PROGRAM
+        Some(pin) if (POSTGRES.major)(&pin.image.version()).is_none() => BACKUP_PROGRAM
             .error(format!(
                 "`{name}` needs {}, not {}",
-                POSTGRES.known, pin.image
+                POSTGRES.supported_versions, pin.image
             ))
             .primary(pin.origin.clone(), "this version is not supported")
             .secondary(origin.clone(), "its image is built on this version"),
@@ -506,7 +513,11 @@ fn baseless(view: &View<'_>, backups: &Backups) -> Option<Diagnostic> {
 }
 
 /// The finding about a store whose image does not say in which release its backups need its programs.
-fn unnumbered(view: &View<'_>, backups: &Backups, store: &Setting<Name>) -> Option<Diagnostic> {
+fn unversioned_image_finding(
+    view: &View<'_>,
+    backups: &Backups,
+    store: &Setting<Name>,
+) -> Option<Diagnostic> {
     let mut declared = view.declared.iter();
     let (component, _) = declared.find(|(other, _)| other.meta().name.value == store.value)?;
     let pin = with_programs(*component, &view.site)?;
@@ -515,7 +526,7 @@ fn unnumbered(view: &View<'_>, backups: &Backups, store: &Setting<Name>) -> Opti
     }
     let keeper = &backups.meta.name.value;
     Some(
-        PROGRAM
+        BACKUP_PROGRAM
             .error(format!(
                 "`{keeper}` has no programs to back up `{}`",
                 store.value
@@ -531,13 +542,13 @@ fn unnumbered(view: &View<'_>, backups: &Backups, store: &Setting<Name>) -> Opti
 }
 
 /// The images of a component for which the compiler writes a recipe.
-fn built(component: &dyn Component, declaration: &Declaration) -> Vec<&'static str> {
+fn built_images(component: &dyn Component, declaration: &Declaration) -> Vec<&'static str> {
     if component.meta().image.is_some() {
         return Vec::new();
     }
     let of_groups = declaration.groups.iter().filter_map(|group| group.image);
     let mut images: Vec<&str> = declaration.image.into_iter().chain(of_groups).collect();
-    images.retain(|image| [IMAGE, POSTGRES.built, CITUS.built].contains(image));
+    images.retain(|image| [IMAGE, POSTGRES.built_image, CITUS.built_image].contains(image));
     images.sort_unstable();
     images.dedup();
     images
@@ -550,10 +561,10 @@ fn missing_program(
     newest: Option<[u64; 3]>,
     good: &str,
 ) -> Option<Diagnostic> {
-    let (title, why) = match backrest(&pin.image) {
+    let (title, why) = match backrest_release(&pin.image) {
         None => (
             format!("image {} has no pgBackRest", pin.written),
-            match names_backrest(&pin.image) {
+            match mentions_backrest(&pin.image) {
                 true => {
                     format!(
                         "its tag has an incomplete version: write three numbers, as in `{SUGGESTED_RELEASE}`"
@@ -562,12 +573,12 @@ fn missing_program(
                 false => "its tag names no pgBackRest version".to_owned(),
             },
         ),
-        Some(release) if release < OLDEST => (
+        Some(release) if release < MIN_PGBACKREST => (
             format!("image {} has an old pgBackRest", pin.written),
             format!(
                 "{} is older than {}",
                 format_release(release),
-                format_release(OLDEST)
+                format_release(MIN_PGBACKREST)
             ),
         ),
         Some(release) if Some(release) != newest => (
@@ -577,10 +588,13 @@ fn missing_program(
         Some(_) => return None,
     };
     let (_, first) = needed_by.first()?;
-    let names = ticked(needed_by.iter().map(|(name, _)| name));
-    let (repository, tag) = (pin.written.repository(), tag_with(&pin.written, good));
+    let names = backticked(needed_by.iter().map(|(name, _)| name));
+    let (repository, tag) = (
+        pin.written.repository(),
+        tag_with_backrest(&pin.written, good),
+    );
     Some(
-        PROGRAM
+        BACKUP_PROGRAM
             .error(title)
             .primary(pin.origin.clone(), why)
             .secondary((*first).clone(), format!("the backups of {names} need it"))

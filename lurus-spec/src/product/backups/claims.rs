@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use crate::component::monitoring::{Alert, RuleGroup, Severity};
-use crate::component::{Check, Means, Promise, Rule, Site, View, ticked};
+use crate::component::{Check, Means, Promise, Rule, Site, View, backticked};
 use crate::literal::{Duration, Name, Size};
 use crate::model::Recovery;
 use crate::product::backups::Backups;
-use crate::product::backups::series::{any, one};
+use crate::product::backups::series::{store_matcher, test_series};
 use crate::report::Report;
 
 pub(super) const DATA_FITS: Rule = Rule {
@@ -43,7 +43,7 @@ fn check_data_fits(view: &View<'_>, report: &mut Report) {
             DATA_FITS
                 .warning(format!(
                     "the data is larger than the volumes of {}",
-                    ticked(stores.iter().map(|store| store.name))
+                    backticked(stores.iter().map(|store| store.name))
                 ))
                 .primary(data.origin.clone(), format!("{} of data", data.value))
                 .secondary(
@@ -67,7 +67,7 @@ pub(super) fn alerts(
 ) -> RuleGroup {
     let mut claimed: BTreeMap<Duration, Vec<&Name>> = BTreeMap::new();
     for store in stores {
-        let claim = Recovery::about(&site.described.recovers, store, backups);
+        let claim = Recovery::about(&site.description.recovers, store, backups);
         if let Some(within) = claim.and_then(|claim| claim.value.within.as_ref()) {
             claimed.entry(within.value).or_default().push(store);
         }
@@ -77,10 +77,14 @@ pub(super) fn alerts(
     };
     let alert = |name: &'static str, metric: &str, limit: fn(Duration) -> u64| {
         let each = claimed.iter().map(|(within, stores)| {
-            format!("{metric}{{$job,{}}} > {}", any(stores), limit(*within))
+            format!(
+                "{metric}{{$job,{}}} > {}",
+                store_matcher(stores),
+                limit(*within)
+            )
         });
         let expression = each.collect::<Vec<_>>().join(" or ");
-        let (series, limit) = (one(metric, Some(first[0])), limit(within));
+        let (series, limit) = (test_series(metric, Some(first[0])), limit(within));
         let labels = [
             ("job", "$name"),
             ("instance", "a"),
@@ -97,7 +101,7 @@ pub(super) fn alerts(
         "the last restore test of {{ $labels.store }} took longer than the claimed RTO",
         "A real restore would take at least as long. Follow \"A restore test failed or missed the RPO\" in the runbook.",
     );
-    let large = alert("DataTooLargeForRto", "backup_data_bytes", |within| Promise::data_for(within).bytes()).says(
+    let large = alert("DataTooLargeForRto", "backup_data_bytes", |within| Promise::restorable_size(within).bytes()).says(
         "{{ $labels.store }} has more data than can be restored within the claimed RTO",
         "Write the real size into `.data(…)` of the backups. `cargo xtask check` then says which RTO holds, and whether the disks suffice.",
     );

@@ -6,10 +6,10 @@ use crate::product::backups::{Backups, Store};
 use crate::product::postgres::ProgramImages;
 
 /// Where the files of the repository are mounted.
-pub(super) const FILES: &str = "/etc/backups";
+pub(super) const FILES_MOUNT: &str = "/etc/backups";
 
 /// What the groups have in common.
-pub(super) struct Common<'a> {
+pub(super) struct BackupLowering<'a> {
     pub(super) backups: &'a Backups,
     pub(super) lowering: &'a Lowering<'a>,
     pub(super) stores: &'a [Store<'a>],
@@ -19,7 +19,7 @@ pub(super) struct Common<'a> {
 }
 
 /// Whole days, at least one.
-pub(super) fn days(time: Duration) -> u64 {
+pub(super) fn whole_days(time: Duration) -> u64 {
     const DAY: u64 = 24 * 60 * 60;
     time.as_secs().div_ceil(DAY).max(1)
 }

@@ -8,7 +8,7 @@ use crate::component::{Copier, Means, WalArchiveGroup};
 use crate::literal::{Duration, Name};
 use crate::localization::Words;
 use crate::plan::{Body, ConfigFile, Cost, KeyCost, Symbol};
-use crate::product::backups::common::{Common, days};
+use crate::product::backups::common::{BackupLowering, whole_days};
 use crate::product::backups::offsite::Offsite;
 use crate::product::backups::program::{self, PROGRAM};
 use crate::product::backups::{Bucket, METRICS, Store};
@@ -56,32 +56,32 @@ pub(super) struct Server {
 }
 
 /// The file that says what is copied.
-const SITE: &str = "backups.json";
+const SITE_FILE: &str = "backups.json";
 
-impl Common<'_> {
+impl BackupLowering<'_> {
     /// Everything that the repository reads.
     pub(super) fn files(&self) -> Vec<ConfigFile> {
         let file = |name: String, body| ConfigFile::new(name, body, Cost::Restart);
         let lines = |name: String, text: &str| file(name, Body::Lines(text.into()));
-        let program = PROGRAM.into_iter().chain(archive::RECOVERY);
+        let program = PROGRAM.into_iter().chain(archive::RECOVERY_SCRIPTS);
         let of_offsite = Offsite::of(self.backups, &self.lowering.site).map(|_| program::MODULES);
         let program = program.chain(of_offsite.into_iter().flatten());
         let program = program.map(|(name, text)| lines(name.to_owned(), text));
-        let site = file(SITE.to_owned(), Body::json(self.site()));
-        let archive = self.archive();
+        let site = file(SITE_FILE.to_owned(), Body::json(self.site_file()));
+        let archive = self.archive_config();
         let archive = archive.map(|text| lines("pgbackrest.conf".to_owned(), &text));
         let copiers = self.stores.iter().filter_map(|store| {
             let Means::Program(copier) = &store.backup.means else {
                 return None;
             };
-            Some(lines(program_of(store.name, copier), &copier.text))
+            Some(lines(program_file(store.name, copier), &copier.text))
         });
         let files = program.chain([site]);
         files.chain(archive).chain(copiers).collect()
     }
 
     /// The file that says what is copied, and how often.
-    fn site(&self) -> Node {
+    fn site_file(&self) -> Node {
         let backups = self.backups;
         let (name, cluster) = (&backups.meta.name.value, self.lowering.site.cluster);
         let member = self.lowering.members(name).first();
@@ -100,7 +100,7 @@ impl Common<'_> {
             ])
         });
         let stores = self.stores.iter();
-        let stores = stores.map(|store| (store.name.to_string(), self.store(store)));
+        let stores = stores.map(|store| (store.name.to_string(), self.store_config(store)));
         let offsite = Offsite::of(backups, &self.lowering.site);
         let previous = backups.import_bucket(&self.lowering.site);
         map([
@@ -121,7 +121,7 @@ impl Common<'_> {
         .with_some("formerly_s3", previous.map(Bucket::settings))
     }
 
-    fn store(&self, store: &Store<'_>) -> Node {
+    fn store_config(&self, store: &Store<'_>) -> Node {
         match &store.backup.means {
             Means::Archive(archives) => {
                 let archives = archives.iter();
@@ -129,12 +129,12 @@ impl Common<'_> {
                 let full = seconds(self.backups.full_or_default().value);
                 map([("archives", seq(archives)), ("full_seconds", full)])
             }
-            Means::Program(copier) => map([("program", program_of(store.name, copier))]),
+            Means::Program(copier) => map([("program", program_file(store.name, copier))]),
         }
     }
 
     /// The configuration of the program for archives; `None` if no store has one.
-    fn archive(&self) -> Option<String> {
+    fn archive_config(&self) -> Option<String> {
         let archives = self
             .stores
             .iter()
@@ -154,12 +154,14 @@ impl Common<'_> {
             region: bucket.region.to_string(),
             uri_style: bucket.uri_style(),
         });
-        let own = self.lowering.peers(&backups.meta.name.value, ARCHIVE);
+        let archive_peer = self.lowering.peers(&backups.meta.name.value, ARCHIVE);
         let configuration = Configuration {
             bind: Symbol::OwnBind.token(),
-            port: own.first().map_or(0, |own| own.port),
-            keep_days: days(backups.keep_or_default().value),
-            processes: self.processes(),
+            port: archive_peer
+                .first()
+                .map_or(0, |archive_peer| archive_peer.port),
+            keep_days: whole_days(backups.keep_or_default().value),
+            processes: self.parallelism(),
             s3: bucket,
             stanzas,
         };
@@ -172,7 +174,7 @@ impl Common<'_> {
     }
 
     /// How many files a backup copies at a time: as many as the servers restore, if the repository has the cores.
-    fn processes(&self) -> u32 {
+    fn parallelism(&self) -> u32 {
         let site = &self.lowering.site;
         let sizes = self
             .stores
@@ -188,7 +190,7 @@ impl Common<'_> {
             group,
             files,
             sql,
-            folder,
+            data_dir,
         } = archived;
         let files = self.lowering.peers(group, files).into_iter();
         let both = files.zip(self.lowering.peers(group, sql));
@@ -196,7 +198,7 @@ impl Common<'_> {
             number,
             host: files.address,
             port: files.port,
-            folder: folder.to_string(),
+            folder: data_dir.to_string(),
             sql: sql.port,
         });
         Stanza {
@@ -224,7 +226,7 @@ impl Common<'_> {
             .into_iter()
             .chain((!is_withheld && !is_imported).then_some("s3"));
         let keys = keys.map(|key| KeyCost {
-            file: SITE,
+            file: SITE_FILE,
             key: key.to_owned(),
             cost: Cost::DataDanger(moved.clone()),
         });
@@ -233,7 +235,7 @@ impl Common<'_> {
 }
 
 /// The name of the file that copies a store.
-fn program_of(store: &Name, copier: &Copier) -> String {
+fn program_file(store: &Name, copier: &Copier) -> String {
     format!("{store}-{}", copier.file)
 }
 

@@ -12,7 +12,7 @@ use crate::literal::{Name, Port, Size};
 use crate::localization::Words;
 use crate::plan::PortName;
 use crate::product::backups::{
-    Backups, Bucket, IMAGE, MEMORY, METRICS, Offsite, Store, base_of, monitoring, volumes,
+    Backups, Bucket, IMAGE, MEMORY, METRICS, Offsite, Store, base_image, monitoring, volumes,
 };
 use crate::product::common::probe;
 use crate::product::postgres::archive::{self, ARCHIVE};
@@ -27,9 +27,12 @@ pub(super) fn declare(backups: &Backups, site: &Site<'_>) -> Declaration {
     ]
     .map(|(name, port)| (name.into(), port.value, port.origin));
     let repository = Group {
-        ready: Some(probe(METRICS, "/metrics")),
+        readiness: Some(probe(METRICS, "/metrics")),
         scale_out: ScaleOut::Never,
-        ..Group::new(name.clone(), backups.one(site, name, MEMORY, &ports))
+        ..Group::new(
+            name.clone(),
+            backups.single_member_group(site, name, MEMORY, &ports),
+        )
     };
     let survival = Survival::any(
         Words::new("the backup host", "保存备份的主机"),
@@ -49,7 +52,7 @@ pub(super) fn declare(backups: &Backups, site: &Site<'_>) -> Declaration {
             })
         })
         .collect();
-    let given = backups.bucket_of_s3_key(site).into_iter().flat_map(|_| {
+    let external_secrets = backups.bucket_of_s3_key(site).into_iter().flat_map(|_| {
         [
             (
                 meta.secret("s3-key"),
@@ -73,11 +76,11 @@ pub(super) fn declare(backups: &Backups, site: &Site<'_>) -> Declaration {
         // While a store is away, the backups of all others go on.
         optional: needs.iter().map(|need| need.endpoint.clone()).collect(),
         needs,
-        calls: backups.calls(site, &groups),
+        calls: backups.bucket_egress(site, &groups),
         secrets: backups.secrets(site),
-        given: given.collect(),
+        given: external_secrets.collect(),
         // With another pass, the copies that exist cannot be read.
-        in_data: BTreeSet::from([meta.secret("pass")]),
+        data_secrets: BTreeSet::from([meta.secret("pass")]),
         survival: vec![survival],
         groups,
         ..Declaration::default()
@@ -96,11 +99,11 @@ fn connections(
     backups: &Backups,
     Store { name, backup, .. }: &Store<'_>,
 ) -> Vec<(Name, EndpointRef)> {
-    let copies = backups.backup_task(name);
+    let backup_task = backups.backup_task(name);
     match &backup.means {
         // The repository begins a backup itself when there is none, or when a part of the log is missing.
         Means::Archive(groups) => {
-            let from = [&backups.meta.name.value, &copies];
+            let from = [&backups.meta.name.value, &backup_task];
             let files = |WalArchiveGroup { group, files, .. }: &WalArchiveGroup| EndpointRef {
                 component: (*name).clone(),
                 endpoint: archive::endpoint_of(name, group, files),
@@ -115,8 +118,8 @@ fn connections(
         Means::Program(Copier { env, .. }) => {
             let endpoints = env.iter().flat_map(|(_, value)| Value::endpoints(value));
             let endpoints: BTreeSet<&EndpointRef> = endpoints.collect();
-            let tries = backups.restore_test_task(name);
-            let each = [copies, tries].into_iter().flat_map(|from| {
+            let restore_test = backups.restore_test_task(name);
+            let each = [backup_task, restore_test].into_iter().flat_map(|from| {
                 let endpoints = endpoints.iter();
                 endpoints.map(move |endpoint| (from.clone(), (*endpoint).clone()))
             });
@@ -127,7 +130,7 @@ fn connections(
 
 impl Backups {
     /// One member of a group, on the host that keeps the copies.
-    pub(super) fn one(
+    pub(super) fn single_member_group(
         &self,
         site: &Site<'_>,
         group: &Name,
@@ -139,17 +142,17 @@ impl Backups {
 
     /// The two tasks of a store, on the host of the repository.
     fn tasks(&self, site: &Site<'_>, store: &Store<'_>) -> [Group; 2] {
-        let base = base_of(site, store.name);
-        let own = base.built != IMAGE && self.meta.image.is_none();
+        let base = base_image(site, store.name);
+        let needs_own_image = base.built_image != IMAGE && self.meta.image.is_none();
         [
             (self.backup_task(store.name), MEMORY),
             (
                 self.restore_test_task(store.name),
-                self.memory_to_try(store),
+                self.restore_test_memory(store),
             ),
         ]
         .map(|(name, memory)| {
-            let mut members = self.one(site, &name, memory, &[]);
+            let mut members = self.single_member_group(site, &name, memory, &[]);
             for member in &mut members {
                 member.name = name.clone();
             }
@@ -157,7 +160,7 @@ impl Backups {
                 task: true,
                 scheduled: true,
                 scale_out: ScaleOut::Never,
-                image: own.then_some(base.built),
+                image: needs_own_image.then_some(base.built_image),
                 ..Group::new(name, members)
             }
         })
@@ -195,7 +198,7 @@ impl Backups {
     }
 
     /// Connections to the bucket, from everything that keeps or reads copies.
-    fn calls(&self, site: &Site<'_>, groups: &[Group]) -> Vec<OutboundConnection> {
+    fn bucket_egress(&self, site: &Site<'_>, groups: &[Group]) -> Vec<OutboundConnection> {
         let place = self.bucket_of_s3_key(site).and_then(Bucket::endpoint);
         let Some((to, port)) = place else {
             return Vec::new();

@@ -10,7 +10,7 @@ pub(super) fn describe(backups: &Backups, details: &mut Details) {
     let backup = backups.schedule_or_default().value.longest_pause();
     let test = backups.restore_tests_or_default().value.longest_pause();
     for store in &backups.of {
-        let mut writer = details.about(&store.value, Kind::Recovery);
+        let mut writer = details.fact_writer(&store.value, Kind::Recovery);
         let keep = backups.keep_or_default().value;
         writer.ensures(&format!("backup retention >= {keep}"));
         writer.ensures(&format!("backup interval <= {backup}"));

@@ -37,15 +37,15 @@ pub(super) struct StoreLayout<'a> {
     pub(super) restore_test: Name,
     pub(super) members: Vec<&'a Name>,
     pub(super) groups: Vec<Group<'a>>,
-    pub(super) tasks: Vec<&'a Name>,
+    pub(super) setup_tasks: Vec<&'a Name>,
     pub(super) volume_server: Option<&'a Name>,
     pub(super) users: Vec<Client<'a>>,
     /// The users that may hold its data in memory, also behind a proxy.
     pub(super) clients: Vec<Client<'a>>,
-    pub(super) needed: Vec<&'a Name>,
+    pub(super) dependencies: Vec<&'a Name>,
     pub(super) proxies: Vec<&'a Name>,
     /// What can be restored singly, such as `keys`.
-    pub(super) parts: Option<Words>,
+    pub(super) restorable_parts: Option<Words>,
     pub(super) is_on_one_host: bool,
 }
 
@@ -55,11 +55,11 @@ pub(super) struct Group<'a> {
     /// 0 for the coordinator.
     pub(super) number: usize,
     /// The member that is restored. The others clone it.
-    pub(super) first: &'a Name,
+    pub(super) restored_member: &'a Name,
     pub(super) members: Vec<&'a Name>,
     pub(super) folder: AbsPath,
     /// Whether Patroni chooses its primary.
-    pub(super) elects: bool,
+    pub(super) has_election: bool,
     /// Patroni's scope, unless the platform stores the election.
     pub(super) scope: Option<String>,
 }
@@ -70,7 +70,7 @@ impl<'a> Layout<'a> {
         let stores = backups.stores(&lowering.site);
         let repository = lowering.members(&backups.meta.name.value).first();
         let repository = repository.filter(|_| !stores.is_empty())?;
-        let around = RelatedComponents { backups, lowering };
+        let related = RelatedComponents { backups, lowering };
         let place = backups.passphrase_stored.as_ref();
         let place = place.map(|set| Markdown::text(&set.value).to_string());
         // The backup task of a store named `offsite` has the same group, but no numbered member.
@@ -89,7 +89,7 @@ impl<'a> Layout<'a> {
             offsite,
             is_in_bucket: backups.bucket(&lowering.site).is_some(),
             has_storage_class: lowering.site.has_storage_class(),
-            stores: stores.iter().map(|store| around.layout(store)).collect(),
+            stores: stores.iter().map(|store| related.layout(store)).collect(),
             schedule: backups.schedule_or_default().value.to_string(),
             data,
             restore_time: Promise::time_for(data).to_string(),
@@ -108,14 +108,14 @@ impl StoreLayout<'_> {
     }
 
     /// The member of each group that is restored.
-    pub(super) fn restored(&self) -> impl Iterator<Item = &Name> {
-        self.groups.iter().map(|group| group.first)
+    pub(super) fn restored_members(&self) -> impl Iterator<Item = &Name> {
+        self.groups.iter().map(|group| group.restored_member)
     }
 
     pub(super) fn replicas(&self) -> impl Iterator<Item = &Name> {
         self.groups.iter().flat_map(|group| {
             let members = group.members.iter().copied();
-            members.filter(|member| *member != group.first)
+            members.filter(|member| *member != group.restored_member)
         })
     }
 }
@@ -134,7 +134,7 @@ fn names<'m>(members: impl IntoIterator<Item = &'m Member>) -> Vec<&'m Name> {
 impl<'a> RelatedComponents<'a> {
     fn layout(&self, store: &Store<'a>) -> StoreLayout<'a> {
         let name = store.name;
-        let mut all = self.lowering.site.described.components.iter();
+        let mut all = self.lowering.site.description.components.iter();
         let component = all.find(|component| component.meta().name.value == *name);
         StoreLayout {
             name,
@@ -142,13 +142,13 @@ impl<'a> RelatedComponents<'a> {
             restore_test: self.backups.restore_test_task(name),
             members: names(self.lowering.members(name)),
             groups: self.groups(store),
-            tasks: self.tasks(store),
+            setup_tasks: self.setup_tasks(store),
             volume_server: self.volume_server(store),
             users: self.users(store),
             clients: self.lowering.clients(name),
-            needed: self.needed(store),
+            dependencies: self.dependencies(store),
             proxies: self.proxies(store),
-            parts: component.and_then(|component| component.partial_restore_unit()),
+            restorable_parts: component.and_then(|component| component.partial_restore_unit()),
             is_on_one_host: self.is_on_one_host(store),
         }
     }
@@ -163,23 +163,23 @@ impl<'a> RelatedComponents<'a> {
             endpoint: PRIMARY.into(),
         };
         let primary = self.lowering.endpoint(&primary);
-        let held = primary.and_then(|primary| primary.role_holder.as_ref());
-        let is_platform = matches!(held, Some(RoleHolder::Lock(_)));
-        let primary = primary.and_then(Endpoint::holder);
+        let role_holder = primary.and_then(|primary| primary.role_holder.as_ref());
+        let is_platform = matches!(role_holder, Some(RoleHolder::Lock(_)));
+        let primary = primary.and_then(Endpoint::fixed_role_holder);
         let group = |(number, archive): (usize, &WalArchiveGroup)| {
             let members = self.lowering.members(&archive.group);
-            let named = members.iter().find(|member| Some(&member.name) == primary);
-            let first = named.or(members.first())?;
-            let elects = first.port(REST).is_some();
+            let described_primary = members.iter().find(|member| Some(&member.name) == primary);
+            let first = described_primary.or(members.first())?;
+            let has_election = first.port(REST).is_some();
             let scope = format!("{}-{}", self.lowering.site.cluster, store.name);
             Some(Group {
                 name: archive.group.clone(),
                 number,
-                first: &first.name,
+                restored_member: &first.name,
                 members: names(members),
-                folder: archive.folder.clone(),
-                elects,
-                scope: (elects && !is_platform).then_some(scope),
+                folder: archive.data_dir.clone(),
+                has_election,
+                scope: (has_election && !is_platform).then_some(scope),
             })
         };
         archives.iter().enumerate().filter_map(group).collect()
@@ -201,12 +201,12 @@ impl<'a> RelatedComponents<'a> {
     /// The member that serves the volumes of a service; `None` for any other store.
     fn volume_server(&self, store: &Store<'_>) -> Option<&'a Name> {
         store.files.as_ref()?;
-        let group = volumes::server_of(self.backups, store.name);
+        let group = volumes::server_group(self.backups, store.name);
         Some(&self.lowering.members(&group).first()?.name)
     }
 
     /// The tasks that set a store up.
-    fn tasks(&self, store: &Store<'_>) -> Vec<&'a Name> {
+    fn setup_tasks(&self, store: &Store<'_>) -> Vec<&'a Name> {
         let declared = self.lowering.declaration(store.name).into_iter();
         let groups = declared.flat_map(|declared| &declared.groups);
         let tasks = groups.filter(|group| group.task && !group.scheduled);
@@ -215,10 +215,10 @@ impl<'a> RelatedComponents<'a> {
 
     /// Whatever uses a store: servers, and tasks with a schedule. Any other task has ended.
     fn users(&self, store: &Store<'_>) -> Vec<Client<'a>> {
-        let (name, own) = (store.name, &self.backups.meta.name.value);
+        let (name, backups_name) = (store.name, &self.backups.meta.name.value);
         let others = self.lowering.declarations();
         let writers = store.files.as_ref().map(|files| files.writers.as_slice());
-        let others = others.filter(|(other, _)| *other != own);
+        let others = others.filter(|(other, _)| *other != backups_name);
         let others = others.filter(|(other, _)| *other != name || writers.is_some());
         let groups = others.flat_map(|(_, declared)| {
             let groups = declared.groups.iter();
@@ -257,10 +257,10 @@ impl<'a> RelatedComponents<'a> {
             let fronts = fronts.map(|front| (&front.endpoint, &front.group));
             let endpoints = declared.endpoints.iter();
             let pools = endpoints.filter_map(|endpoint| {
-                Some((endpoint.behind.as_ref()?, Endpoint::group(endpoint)?.0))
+                Some((endpoint.backend.as_ref()?, Endpoint::group(endpoint)?.0))
             });
-            for (behind, group) in fronts.chain(pools) {
-                if behind.component == *store.name && !groups.contains(&group) {
+            for (backend, group) in fronts.chain(pools) {
+                if backend.component == *store.name && !groups.contains(&group) {
                     groups.push(group);
                 }
             }
@@ -270,7 +270,7 @@ impl<'a> RelatedComponents<'a> {
     }
 
     /// The members that have to run before the servers of a store can elect their primary.
-    fn needed(&self, store: &Store<'_>) -> Vec<&'a Name> {
+    fn dependencies(&self, store: &Store<'_>) -> Vec<&'a Name> {
         let Some(declared) = self.lowering.declaration(store.name) else {
             return Vec::new();
         };

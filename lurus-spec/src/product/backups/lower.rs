@@ -7,31 +7,31 @@ use crate::component::{Copier, Lowering, Means};
 use crate::literal::{Duration, EnvName, Name, Size};
 use crate::localization::Words;
 use crate::plan::{
-    ConfigDir, Cost, Health, Internal, Kind, Resources, Schedule, SharedVolume, Symbol, Text,
-    Volume, Workload, checked,
+    ConfigDir, Cost, Health, Kind, Resources, Schedule, SharedVolume, Symbol, Text, Volume,
+    Workload, WorkloadInternals, checked,
 };
-use crate::product::backups::common::{Common, FILES};
+use crate::product::backups::common::{BackupLowering, FILES_MOUNT};
 use crate::product::backups::program::is_program;
-use crate::product::backups::{Backups, MEMORY, METRICS, Offsite, Store, base_of};
+use crate::product::backups::{Backups, MEMORY, METRICS, Offsite, Store, base_image};
 use crate::product::common::inline_script;
 use crate::product::common::probe;
-use crate::product::postgres::archive::link_variables;
+use crate::product::postgres::archive::certificate_variables;
 use crate::product::postgres::{
-    Base, POSTGRES, ProgramImages, of_backups, without_anonymous_volume,
+    Base, POSTGRES, ProgramImages, backup_image, without_anonymous_volume,
 };
 
 /// The program in the volume, where the repository puts its files when it starts: each task would need a copy of all of them.
-pub(super) const PROGRAM_OF_TASKS: &str = "/var/lib/postgresql/data/program/backups.py";
+pub(super) const TASK_PROGRAM: &str = "/var/lib/postgresql/data/program/backups.py";
 /// The volume with the copies, and where it is mounted: the folder that belongs to the program's user in every image of PostgreSQL, so
 /// that an engine gives the new volume to that user.
 const VOLUME: &str = "repository";
-const REPOSITORY: &str = "/var/lib/postgresql/data";
+const REPOSITORY_MOUNT: &str = "/var/lib/postgresql/data";
 
 pub(super) fn lower(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Workload> {
     let stores = backups.stores(&lowering.site);
-    let all = lowering.site.described.components.iter();
+    let all = lowering.site.description.components.iter();
     let mut all = all.filter_map(|other| (other.as_ref() as &dyn Any).downcast_ref::<Backups>());
-    let common = Common {
+    let common = BackupLowering {
         needs_rclone: all.any(|other| other.offsite.is_some()),
         backups,
         lowering,
@@ -49,7 +49,7 @@ pub(super) fn lower(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Workload>
     workloads
 }
 
-impl Common<'_> {
+impl BackupLowering<'_> {
     fn repository(&self) -> Workload {
         let backups = self.backups;
         let page = format!(
@@ -63,26 +63,26 @@ impl Common<'_> {
         );
         Workload {
             config: vec![ConfigDir {
-                mount: checked(FILES),
+                mount: checked(FILES_MOUNT),
                 files: self.files(),
             }],
             key_costs: self.key_costs(),
             volumes: vec![Volume {
                 name: VOLUME,
-                mount: checked(REPOSITORY),
+                mount: checked(REPOSITORY_MOUNT),
                 size: backups.disk_or_default().value,
             }],
             health: Some(Health::command(
                 ["curl", "-fsS", "-o", "/dev/null", "--max-time", "4", &page],
                 Duration::secs(60),
             )),
-            live: Some(probe(METRICS, "/metrics")),
+            liveness: Some(probe(METRICS, "/metrics")),
             status: Some(inline_script(include_str!("summary.sh"), [page])),
-            internal: Internal {
+            internal: WorkloadInternals {
                 is_program: Some(is_program),
-                ..Internal::default()
+                ..WorkloadInternals::default()
             },
-            ..self.workload(
+            ..self.python_workload(
                 &backups.meta.name.value,
                 summary,
                 MEMORY,
@@ -95,9 +95,10 @@ impl Common<'_> {
     fn tasks(&self, store: &Store<'_>) -> [Workload; 2] {
         let backups = self.backups;
         let name = store.name;
-        let (copies, tries) = (backups.backup_task(name), backups.restore_test_task(name));
-        let copying = Words::new(format!("backs up {name}"), format!("备份 {name} 的数据"));
-        let trying = Words::new(
+        let (backup_task, restore_test) =
+            (backups.backup_task(name), backups.restore_test_task(name));
+        let backup_summary = Words::new(format!("backs up {name}"), format!("备份 {name} 的数据"));
+        let restore_test_summary = Words::new(
             format!(
                 "tests a restore: restores the newest backup of {name} to a scratch directory, reads it and deletes it"
             ),
@@ -108,13 +109,20 @@ impl Common<'_> {
             Workload {
                 before_first_run: Some(format!("{name} has no backup yet")),
                 has_automatic_first_run: matches!(store.backup.means, Means::Archive(_)),
-                ..self.task(store, &copies, copying, MEMORY, "copy", schedule)
+                ..self.task(
+                    store,
+                    &backup_task,
+                    backup_summary,
+                    MEMORY,
+                    "copy",
+                    schedule,
+                )
             },
             self.task(
                 store,
-                &tries,
-                trying,
-                backups.memory_to_try(store),
+                &restore_test,
+                restore_test_summary,
+                backups.restore_test_memory(store),
                 "try",
                 backups.restore_tests_or_default().value,
             ),
@@ -130,9 +138,9 @@ impl Common<'_> {
         word: &str,
         schedule: Schedule,
     ) -> Workload {
-        let base = base_of(&self.lowering.site, store.name);
-        let args = [PROGRAM_OF_TASKS, word, store.name.as_str()];
-        let mut workload = self.workload(group, summary, memory, base, &args);
+        let base = base_image(&self.lowering.site, store.name);
+        let args = [TASK_PROGRAM, word, store.name.as_str()];
+        let mut workload = self.python_workload(group, summary, memory, base, &args);
         let mut env: BTreeMap<EnvName, Text> = match &store.backup.means {
             Means::Archive(_) => BTreeMap::new(),
             Means::Program(Copier { env, .. }) => {
@@ -144,7 +152,7 @@ impl Common<'_> {
         };
         env.append(&mut workload.env);
         Workload {
-            kind: Kind::Scheduled(Box::new(self.backups.runs(schedule))),
+            kind: Kind::Scheduled(Box::new(self.backups.task_runs(schedule))),
             env,
             shared_volumes: vec![self.shared_repository()],
             ..workload
@@ -156,12 +164,12 @@ impl Common<'_> {
         SharedVolume {
             group: self.backups.meta.name.value.clone(),
             name: VOLUME,
-            mount: checked(REPOSITORY),
+            mount: checked(REPOSITORY_MOUNT),
         }
     }
 
     /// Python with these words.
-    pub(super) fn workload(
+    pub(super) fn python_workload(
         &self,
         group: &Name,
         summary: Words,
@@ -175,7 +183,7 @@ impl Common<'_> {
             .workload(meta, group, summary, Resources::of(meta, memory));
         let built = match meta.image {
             Some(_) => None,
-            None => of_backups(base, &self.lowering.site, &self.programs, self.needs_rclone),
+            None => backup_image(base, &self.lowering.site, &self.programs, self.needs_rclone),
         };
         let (image, build) = built.map_or((workload.image, None), |(image, build)| {
             (image, Some(build))
@@ -191,7 +199,7 @@ impl Common<'_> {
                 .collect(),
             env: self.env(),
             env_costs: BTreeMap::from([(
-                checked(PASS),
+                checked(PASSPHRASE_VARIABLE),
                 Cost::DataDanger(Words::new(
                     "existing backups can be read only with their own passphrase",
                     "已有的备份只能用原来的口令读取",
@@ -199,7 +207,7 @@ impl Common<'_> {
             )]),
             init: true,
             scratch: vec![checked("/tmp")],
-            unprivileged: Some((999, 999)),
+            unprivileged_user: Some((999, 999)),
             ..workload
         })
     }
@@ -221,9 +229,9 @@ impl Common<'_> {
                 ("FORMER_KEY_SECRET", secret("s3-key-secret")),
             ]
         });
-        link_variables(&meta.name.value)
+        certificate_variables(&meta.name.value)
             .into_iter()
-            .chain([(PASS, secret("pass"))])
+            .chain([(PASSPHRASE_VARIABLE, secret("pass"))])
             .chain(of_bucket)
             .chain(of_former)
             .map(|(name, value)| (checked(name), value))
@@ -232,4 +240,4 @@ impl Common<'_> {
 }
 
 /// The variable with the pass of the backups, as the program for archives calls it.
-const PASS: &str = "PGBACKREST_REPO1_CIPHER_PASS";
+const PASSPHRASE_VARIABLE: &str = "PGBACKREST_REPO1_CIPHER_PASS";

@@ -221,7 +221,7 @@ const METRICS: &str = "metrics";
 const MEMORY: Size = Size::mib(256);
 
 /// The memory limit of a restore test that starts a small PostgreSQL server.
-const MEMORY_TO_TRY: Size = Size::mib(512);
+const RESTORE_TEST_MEMORY: Size = Size::mib(512);
 
 /// The image that has the program for archives, and the servers that restore tests start.
 const IMAGE: &str = "patroni";
@@ -284,8 +284,8 @@ impl Backups {
     /// The stores that have something to copy, each once, in the order of the description.
     fn stores(&self, site: &Site<'_>) -> Vec<Store<'_>> {
         let mut seen = BTreeSet::new();
-        let once = self.of.iter().filter(|set| seen.insert(&set.value));
-        let stores = once.filter_map(|set| {
+        let unique = self.of.iter().filter(|set| seen.insert(&set.value));
+        let stores = unique.filter_map(|set| {
             let (backup, files) = match site.data_of(&set.value)? {
                 Data::Copied(backup) => (backup, None),
                 Data::Files(files) => (
@@ -322,14 +322,14 @@ impl Backups {
     }
 
     /// The most full backups, and the most days of changes, that the repository has between two runs.
-    fn retained(&self, site: &Site<'_>) -> (u64, u64) {
-        let retention = common::days(self.keep_or_default().value);
+    fn max_retention(&self, site: &Site<'_>) -> (u64, u64) {
+        let retention = common::whole_days(self.keep_or_default().value);
         // A full backup is made only when a backup is due.
         let pause = self.schedule_or_default().value.longest_pause();
-        let full = common::days(self.full_or_default().value.max(pause));
+        let full = common::whole_days(self.full_or_default().value.max(pause));
         let stores = self.stores(site);
-        let mut means = stores.iter().map(|store| &store.backup.means);
-        let has_wal = means.any(|means| matches!(means, Means::Archive(_)));
+        let mut methods = stores.iter().map(|store| &store.backup.means);
+        let has_wal = methods.any(|methods| matches!(methods, Means::Archive(_)));
         // The oldest point in time needs the full backup before it.
         (
             retention.div_ceil(full) + 1,
@@ -348,11 +348,11 @@ impl Backups {
     }
 
     /// Runs that end before the next one is due, and have four times as long as the data should take.
-    fn runs(&self, schedule: Schedule) -> TaskRuns {
-        const SHORTEST: Duration = Duration::minutes(120);
+    fn task_runs(&self, schedule: Schedule) -> TaskRuns {
+        const MIN_TIMEOUT: Duration = Duration::minutes(120);
         let expected = Promise::time_for(self.data_or_default().value).as_millis();
-        let patient = Duration::millis(expected.saturating_mul(4)).max(SHORTEST);
-        let longest = patient.min(schedule.shortest_pause());
+        let generous_timeout = Duration::millis(expected.saturating_mul(4)).max(MIN_TIMEOUT);
+        let longest = generous_timeout.min(schedule.shortest_pause());
         TaskRuns::new(schedule, Some(longest))
     }
 
@@ -363,9 +363,9 @@ impl Backups {
 
     /// The memory of a restore test. Some servers hold all of their data in it, and take more than its size: up to 12 % was measured with
     /// Redis after it had read a file.
-    fn memory_to_try(&self, Store { backup, files, .. }: &Store<'_>) -> Size {
+    fn restore_test_memory(&self, Store { backup, files, .. }: &Store<'_>) -> Size {
         match backup.means {
-            Means::Archive(_) => MEMORY_TO_TRY,
+            Means::Archive(_) => RESTORE_TEST_MEMORY,
             Means::Program(_) if files.is_some() => MEMORY,
             Means::Program(_) => {
                 let data = self.data_or_default().value.min(backup.size);
@@ -377,8 +377,8 @@ impl Backups {
 }
 
 /// The image in which backups of a store are made and tested. A restore test of PostgreSQL needs the extensions of its servers.
-fn base_of(site: &Site<'_>, store: &Name) -> &'static Base {
-    let mut all = site.described.components.iter();
+fn base_image(site: &Site<'_>, store: &Name) -> &'static Base {
+    let mut all = site.description.components.iter();
     let store = all.find(|other| &other.meta().name.value == store);
     match store.map(|store| store.kind()) {
         Some(Citus::KIND) => &CITUS,
@@ -412,7 +412,7 @@ impl Component for Backups {
             Some(_) => |option, _, after| {
                 (option == "s3" && after.is_none()).then_some(ChangeCost {
                     cost: OptionCost::Recreate,
-                    told: Some("the bucket's backups are imported only with `.formerly_s3(…)`; keep that until `status` says that they are"),
+                    warning: Some("the bucket's backups are imported only with `.formerly_s3(…)`; keep that until `status` says that they are"),
                 })
             },
         }
@@ -429,19 +429,19 @@ impl Component for Backups {
     fn recovery_objectives(&self, site: &Site<'_>, store: &Name) -> Option<Promise> {
         let mut stores = self.stores(site).into_iter();
         let copied = stores.find(|known| known.name == store)?.backup;
-        let (losing, decided_by) = match copied.means {
+        let (data_loss, rpo_option) = match copied.means {
             Means::Archive(_) => (self.archives_or_default(), "archives"),
             Means::Program(_) => {
                 let (schedule, origin) = self.schedule_or_default().into_parts();
                 let pause = schedule.longest_pause();
-                let run = self.runs(schedule).timeout;
+                let run = self.task_runs(schedule).timeout;
                 let longest = Duration::secs(pause.as_secs().saturating_add(run.as_secs()));
                 (Setting::new(longest, origin), "schedule")
             }
         };
         Some(Promise {
-            losing,
-            decided_by,
+            rpo: data_loss,
+            rpo_option,
             rto: Promise::time_for(self.data.as_ref().map_or(copied.size, |set| set.value)),
             hosts: match self.s3.as_ref().or(self.offsite.as_ref()) {
                 Some(_) => Vec::new(),
@@ -454,7 +454,7 @@ impl Component for Backups {
         })
     }
 
-    fn claims_break_in(&self) -> bool {
+    fn claims_intrusion_survival(&self) -> bool {
         self.survives_break_in.is_some()
     }
 
@@ -465,12 +465,12 @@ impl Component for Backups {
         let copied = stores.find(|known| known.name == store)?.backup;
         let upload = match copied.means {
             Means::Archive(_) => offsite::WAL_DELAY,
-            Means::Program(_) => self.runs(self.schedule_or_default().value).timeout,
+            Means::Program(_) => self.task_runs(self.schedule_or_default().value).timeout,
         };
-        let losing = promise.losing.value.as_secs();
-        promise.losing.value = Duration::secs(losing.saturating_add(upload.as_secs()));
+        let data_loss = promise.rpo.value.as_secs();
+        promise.rpo.value = Duration::secs(data_loss.saturating_add(upload.as_secs()));
         // At worst, the whole repository is downloaded, and then the data is restored from it.
-        let (backups, days) = self.retained(site);
+        let (backups, days) = self.max_retention(site);
         let changes = self.changes_or_default().value.saturating_mul(days);
         promise.rto = Promise::time_for(match &self.data {
             Some(data) => data
@@ -513,8 +513,8 @@ impl Component for Backups {
         procedures
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
-        changes::comparisons(self, lowering)
+    fn drift_checks(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+        changes::drift_checks(self, lowering)
     }
 
     fn rotations(&self, lowering: &Lowering<'_>) -> Vec<Rotation> {

@@ -7,7 +7,9 @@ use crate::component::monitoring::{Alert, Metrics, RuleGroup, Severity};
 use crate::component::{Declaration, Site};
 use crate::literal::{Duration, Name};
 use crate::product::backups::dashboard::dashboard;
-use crate::product::backups::series::{NEW, any, old, one, unique};
+use crate::product::backups::series::{
+    FRESH_TIMESTAMP, alert_name_prefix, old_timestamp, store_matcher, test_series,
+};
 use crate::product::backups::{Backups, METRICS, Offsite, claims, offsite};
 
 /// Adds what is observed of the repository. The needs of the component have to be declared already.
@@ -24,7 +26,7 @@ pub(super) fn declare(
         needs.any(|need| &need.group == name && &need.endpoint.component == *store)
     };
     let (sending, copied): (Vec<&Name>, Vec<&Name>) = stores.iter().partition(sends);
-    let mut rules = repository(RuleGroup::of(name).procedures(&[
+    let mut rules = repository_alerts(RuleGroup::of(name).procedures(&[
         ("BackupsDown", "repository-lost"),
         ("BackupRepositoryUnusable", "not-made"),
         ("BackupLate", "not-made"),
@@ -43,24 +45,24 @@ pub(super) fn declare(
         ("BackupsDiskFull", "disk-full"),
     ]));
     if let Some(store) = stores.first() {
-        rules = runs(rules, backups, store);
+        rules = task_alerts(rules, backups, store);
     }
     if let Some(store) = sending.first() {
-        rules = rules.alert(corrupt(store));
+        rules = rules.alert(corruption_alert(store));
     }
-    let longest = backups.runs(backups.schedule_or_default().value);
+    let longest = backups.task_runs(backups.schedule_or_default().value);
     let pause = longest.schedule.longest_pause().as_secs();
-    let between = Duration::secs(pause.saturating_add(longest.timeout.as_secs()));
-    rules = lost(rules, "RestoreTestMissedRpo", &copied, between);
+    let max_gap = Duration::secs(pause.saturating_add(longest.timeout.as_secs()));
+    rules = incomplete_restore_alert(rules, "RestoreTestMissedRpo", &copied, max_gap);
     if !sending.is_empty() {
         let longest = backups.archives_or_default().value;
-        rules = lost(rules, "RestoreTestMissedWalRpo", &sending, longest);
-        rules = log(rules, &sending, longest);
+        rules = incomplete_restore_alert(rules, "RestoreTestMissedWalRpo", &sending, longest);
+        rules = wal_alerts(rules, &sending, longest);
     }
     rules = claims::alerts(rules, name, site, stores);
     let mut series = include_str!("metrics.tsv");
     if let (Some(_), Some(store)) = (Offsite::of(backups, site), stores.first()) {
-        rules = offsite::alerts::add(rules, backups, store, !sending.is_empty());
+        rules = offsite::alerts::add_alerts(rules, backups, store, !sending.is_empty());
         series = concat!(
             include_str!("metrics.tsv"),
             include_str!("offsite/metrics.tsv")
@@ -73,14 +75,15 @@ pub(super) fn declare(
 }
 
 /// Alerts about the place where backups are kept.
-fn repository(rules: RuleGroup) -> RuleGroup {
-    let name = unique(&rules.name);
-    let ok = one("backup_repository_ok", None);
-    let free = one("backup_repository_free_bytes", None);
+fn repository_alerts(rules: RuleGroup) -> RuleGroup {
+    let name = alert_name_prefix(&rules.name);
+    let ok = test_series("backup_repository_ok", None);
+    let free = test_series("backup_repository_free_bytes", None);
     let sizes = ["s", "t"]
         .map(|store| format!("backup_size_bytes{{$job,instance=\"a\",store=\"{store}\"}}"));
     let [small, large] = &sizes;
-    let proven = "backup_last_proven_restore_timestamp_seconds{$job,instance=\"a\",store=\"s\"}";
+    let restore_success =
+        "backup_last_proven_restore_timestamp_seconds{$job,instance=\"a\",store=\"s\"}";
     let labels = &[("job", "$name"), ("instance", "a")];
     rules
         .alert(Alert::down(
@@ -107,7 +110,7 @@ fn repository(rules: RuleGroup) -> RuleGroup {
                 &[("up{job=\"another\",instance=\"a\"}", "1x60")],
                 &[("job", "$name")],
             )
-            .silent(&[(proven, "0x60")])
+            .silent(&[(restore_success, "0x60")])
             .silent(&[("up{$job,instance=\"a\"}", "0x60")]),
         )
         .alert(
@@ -148,16 +151,21 @@ fn repository(rules: RuleGroup) -> RuleGroup {
 }
 
 /// Alerts about the tasks: one of them did not succeed in time, or never.
-fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
-    let copies = backups.runs(backups.schedule_or_default().value);
-    let tries = backups.runs(backups.restore_tests_or_default().value);
-    let [made, not_made, proven, not_proven] = [
+fn task_alerts(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
+    let backup_runs = backups.task_runs(backups.schedule_or_default().value);
+    let restore_test_runs = backups.task_runs(backups.restore_tests_or_default().value);
+    let [
+        backup_success,
+        backup_failure,
+        restore_success,
+        restore_failure,
+    ] = [
         "backup_last_success_timestamp_seconds",
         "backup_last_failure_timestamp_seconds",
         "backup_last_proven_restore_timestamp_seconds",
         "backup_last_failed_restore_timestamp_seconds",
     ]
-    .map(|metric| one(metric, Some(store)));
+    .map(|metric| test_series(metric, Some(store)));
     let labels = &[
         ("job", "$name"),
         ("instance", "a"),
@@ -172,17 +180,17 @@ fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
                 Severity::Warning,
                 // Long enough for the first one after a deployment.
                 Duration::minutes(60),
-                late("backup_last_success_timestamp_seconds", copies.overdue_after),
+                late("backup_last_success_timestamp_seconds", backup_runs.overdue_after),
             )
             .says(
                 "{{ $labels.store }} has no recent backup",
                 format!(
                     "The schedule is: {}. The last run failed or did not start, or there has never been one. Follow \"A backup failed or is missing\" in the runbook.",
-                    copies.schedule
+                    backup_runs.schedule
                 ),
             )
-            .fires(&[(&made, &old(copies.overdue_after.as_secs() + 1))], labels)
-            .silent(&[(&made, NEW)]),
+            .fires(&[(&backup_success, &old_timestamp(backup_runs.overdue_after.as_secs() + 1))], labels)
+            .silent(&[(&backup_success, FRESH_TIMESTAMP)]),
         )
         .alert(
             Alert::new(
@@ -196,25 +204,25 @@ fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
                 "the last backup of {{ $labels.store }} failed",
                 "Older ones are still there, and the next run is at its usual time. Follow \"A backup failed or is missing\" in the runbook.",
             )
-            .fires(&[(&made, "10x60"), (&not_made, "11x60")], labels)
-            .silent(&[(&made, "11x60"), (&not_made, "10x60")]),
+            .fires(&[(&backup_success, "10x60"), (&backup_failure, "11x60")], labels)
+            .silent(&[(&backup_success, "11x60"), (&backup_failure, "10x60")]),
         )
         .alert(
             Alert::new(
                 "RestoreTestOverdue",
                 Severity::Warning,
                 Duration::minutes(60),
-                late("backup_last_proven_restore_timestamp_seconds", tries.overdue_after),
+                late("backup_last_proven_restore_timestamp_seconds", restore_test_runs.overdue_after),
             )
             .says(
                 "the last restore test of {{ $labels.store }} failed or did not start",
                 format!(
                     "Nobody knows whether its backups can be restored. The restore test schedule is: {}. There may never have been one. Follow \"A restore test failed or missed the RPO\" in the runbook.",
-                    tries.schedule
+                    restore_test_runs.schedule
                 ),
             )
-            .fires(&[(&proven, &old(tries.overdue_after.as_secs() + 1))], labels)
-            .silent(&[(&proven, NEW)]),
+            .fires(&[(&restore_success, &old_timestamp(restore_test_runs.overdue_after.as_secs() + 1))], labels)
+            .silent(&[(&restore_success, FRESH_TIMESTAMP)]),
         )
         .alert(
             Alert::new(
@@ -227,19 +235,24 @@ fn runs(rules: RuleGroup, backups: &Backups, store: &Name) -> RuleGroup {
                 "the last restore test of {{ $labels.store }} failed",
                 "If its data were lost now, you might not be able to restore it. Follow \"A restore test failed or missed the RPO\" in the runbook.",
             )
-            .fires(&[(&proven, "10x60"), (&not_proven, "11x60")], labels)
-            .silent(&[(&proven, "11x60"), (&not_proven, "10x60")]),
+            .fires(&[(&restore_success, "10x60"), (&restore_failure, "11x60")], labels)
+            .silent(&[(&restore_success, "11x60"), (&restore_failure, "10x60")]),
         )
 }
 
 /// An alert about these stores: the last drill brought back less than is promised.
-fn lost(rules: RuleGroup, alert: &'static str, stores: &[&Name], promised: Duration) -> RuleGroup {
+fn incomplete_restore_alert(
+    rules: RuleGroup,
+    alert: &'static str,
+    stores: &[&Name],
+    promised: Duration,
+) -> RuleGroup {
     let Some(&store) = stores.first() else {
         return rules;
     };
     // The newest part is on its way for a moment.
     let limit = promised.as_secs().saturating_add(60);
-    let series = one("backup_restore_lost_seconds", Some(store));
+    let series = test_series("backup_restore_lost_seconds", Some(store));
     let labels = &[
         ("job", "$name"),
         ("instance", "a"),
@@ -250,7 +263,7 @@ fn lost(rules: RuleGroup, alert: &'static str, stores: &[&Name], promised: Durat
             alert,
             Severity::Warning,
             Duration::minutes(1),
-            format!("backup_restore_lost_seconds{{$job,{}}} > {limit}", any(stores)),
+            format!("backup_restore_lost_seconds{{$job,{}}} > {limit}", store_matcher(stores)),
         )
         .says(
             format!("{{{{ $labels.store }}}} would have lost more than {promised}"),
@@ -261,8 +274,8 @@ fn lost(rules: RuleGroup, alert: &'static str, stores: &[&Name], promised: Durat
     )
 }
 
-fn corrupt(store: &Name) -> Alert {
-    let series = one("backup_corrupt", Some(store));
+fn corruption_alert(store: &Name) -> Alert {
+    let series = test_series("backup_corrupt", Some(store));
     let labels = &[
         ("job", "$name"),
         ("instance", "a"),
@@ -278,14 +291,14 @@ fn corrupt(store: &Name) -> Alert {
 }
 
 /// Alerts about the log that servers send all the time: it does not arrive, or a part of it is missing.
-fn log(rules: RuleGroup, stores: &[&Name], longest: Duration) -> RuleGroup {
+fn wal_alerts(rules: RuleGroup, stores: &[&Name], longest: Duration) -> RuleGroup {
     let Some(&store) = stores.first() else {
         return rules;
     };
     // What is in a bucket is listed every ten minutes.
     let late = longest.as_secs().saturating_add(720);
-    let newest = one("backup_archive_newest_timestamp_seconds", Some(store));
-    let missing = one("backup_archive_missing_segments", Some(store));
+    let newest = test_series("backup_archive_newest_timestamp_seconds", Some(store));
+    let missing = test_series("backup_archive_missing_segments", Some(store));
     let server = |metric: &str| format!("{metric}{{job=\"j\",instance=\"p\",server=\"s\"}}");
     let failed = server("pg_stat_archiver_failed_count");
     let sent = server("pg_stat_archiver_archived_count");
@@ -294,7 +307,7 @@ fn log(rules: RuleGroup, stores: &[&Name], longest: Duration) -> RuleGroup {
         ("instance", "a"),
         ("store", store.as_str()),
     ];
-    let cannot = format!("{}WalArchivingFailing", unique(&rules.name));
+    let cannot = format!("{}WalArchivingFailing", alert_name_prefix(&rules.name));
     rules
         .alert(
             Alert::new(
@@ -303,7 +316,7 @@ fn log(rules: RuleGroup, stores: &[&Name], longest: Duration) -> RuleGroup {
                 Duration::minutes(15),
                 format!(
                     "time() - backup_archive_newest_timestamp_seconds{{$job,{}}} > {late}",
-                    any(stores)
+                    store_matcher(stores)
                 ),
             )
             .says(
@@ -313,15 +326,15 @@ fn log(rules: RuleGroup, stores: &[&Name], longest: Duration) -> RuleGroup {
                      the last archived segment is lost. Follow \"WAL archiving is failing\" in the runbook."
                 ),
             )
-            .fires(&[(&newest, &old(late + 1))], labels)
-            .silent(&[(&newest, NEW)]),
+            .fires(&[(&newest, &old_timestamp(late + 1))], labels)
+            .silent(&[(&newest, FRESH_TIMESTAMP)]),
         )
         .alert(
             Alert::new(
                 "WalArchiveGap",
                 Severity::Warning,
                 Duration::minutes(15),
-                format!("backup_archive_missing_segments{{$job,{}}} > 0", any(stores)),
+                format!("backup_archive_missing_segments{{$job,{}}} > 0", store_matcher(stores)),
             )
             .says(
                 "the WAL archive of {{ $labels.store }} has a gap",

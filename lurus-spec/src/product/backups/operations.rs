@@ -5,16 +5,16 @@ use serde_json::{Value, json};
 use crate::component::Lowering;
 use crate::plan::{Details, Procedure, ProcedureKind, runbook};
 use crate::product::backups::layout::Layout;
-use crate::product::backups::lower::PROGRAM_OF_TASKS;
+use crate::product::backups::lower::TASK_PROGRAM;
 use crate::product::backups::offsite::Offsite;
 use crate::product::backups::{Backups, restore};
 use crate::product::postgres::{archive, sizes_of};
 
-const ENGLISH: &str = include_str!("runbook.md.hbs");
+const RUNBOOK_EN: &str = include_str!("runbook.md.hbs");
 
 /// A command of the program that keeps the backups.
-pub(super) fn program<'a>(args: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
-    let program = ["python3", PROGRAM_OF_TASKS].into_iter();
+pub(super) fn backup_command<'a>(args: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
+    let program = ["python3", TASK_PROGRAM].into_iter();
     program.chain(args).collect()
 }
 
@@ -23,13 +23,18 @@ pub(super) fn operations(backups: &Backups, lowering: &Lowering<'_>) -> Vec<Proc
         return Vec::new();
     };
     let chinese = include_str!("runbook.zh.md.hbs");
-    let runbook_text = runbook(ENGLISH, chinese, &data(backups, lowering, &layout)).into_iter();
+    let runbook_text = runbook(
+        RUNBOOK_EN,
+        chinese,
+        &runbook_data(backups, lowering, &layout),
+    )
+    .into_iter();
     let (of_hosts, mut all): (Vec<_>, Vec<_>) =
         runbook_text.partition(|procedure| procedure.kind == ProcedureKind::Recovery);
-    let of_stores = restore::of_stores(&layout).into_iter();
+    let of_stores = restore::store_restores(&layout).into_iter();
     all.extend(of_stores.map(|restore| restore.procedure));
     all.extend(of_hosts);
-    all.push(restore::site_lost(&layout).procedure);
+    all.push(restore::site_restore(&layout).procedure);
     all
 }
 
@@ -38,23 +43,24 @@ pub(super) fn automate(backups: &Backups, lowering: &Lowering<'_>, details: &mut
         return;
     };
     let name = &backups.meta.name.value;
-    details.automate(name, ENGLISH, &data(backups, lowering, &layout));
-    for restore in restore::of_stores(&layout) {
+    details.automate(name, RUNBOOK_EN, &runbook_data(backups, lowering, &layout));
+    for restore in restore::store_restores(&layout) {
         details.add_automations(name, restore.commands);
     }
-    let mut of_site = restore::site_lost(&layout).commands;
+    let mut of_site = restore::site_restore(&layout).commands;
     for command in &mut of_site {
         command.preflight = Offsite::of(backups, &lowering.site).map(|offsite| offsite.preflight());
     }
     details.add_automations(name, of_site);
     for store in &layout.stores {
         if let [only] = &store.groups[..] {
-            details.workload_mut(&only.name).internal.past_server = Some(archive::past_server());
+            details.workload_mut(&only.name).internal.recovery_server =
+                Some(archive::recovered_server());
         }
     }
 }
 
-fn data(backups: &Backups, lowering: &Lowering<'_>, layout: &Layout<'_>) -> Value {
+fn runbook_data(backups: &Backups, lowering: &Lowering<'_>, layout: &Layout<'_>) -> Value {
     let stores = layout.stores.iter().map(|store| {
         let groups = store.groups.iter().map(|group| json!({"name": group.name}));
         json!({
@@ -79,7 +85,7 @@ fn data(backups: &Backups, lowering: &Lowering<'_>, layout: &Layout<'_>) -> Valu
         "repository": layout.repository,
         "host": layout.host,
         // One of the members that archive WAL.
-        "sender": layout.stores.iter().find_map(|store| store.restored().next()),
+        "sender": layout.stores.iter().find_map(|store| store.restored_members().next()),
         "on_one_host": Vec::from_iter(on_one_host.map(|store| store.name)),
         "only_host": lowering.site.inventory.hosts().len() == 1,
         "bucket": layout.is_in_bucket,

@@ -35,11 +35,11 @@ pub(super) const PROGRAM: [(&str, &str); 12] = [
     ("repository.py", include_str!("files/repository.py")),
     ("restic.py", include_str!("files/restic.py")),
     ("s3.py", include_str!("files/s3.py")),
-    ("link.sh", archive::LINK),
+    ("link.sh", archive::CERTIFICATE_SCRIPT),
 ];
 
 /// Whether a file of the repository is the same for every description.
 pub(super) fn is_program(name: &str) -> bool {
-    let programs = PROGRAM.into_iter().chain(archive::RECOVERY);
+    let programs = PROGRAM.into_iter().chain(archive::RECOVERY_SCRIPTS);
     programs.chain(MODULES).any(|(own, _)| own == name)
 }

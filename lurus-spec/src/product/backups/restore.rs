@@ -11,7 +11,7 @@ mod snapshot;
 mod tests;
 mod text;
 
-use self::actions::{BACKUPS, Line, manual, run};
+use self::actions::{ActionLine, BACKUPS, manual_instruction, run};
 use super::layout::{Layout, StoreLayout};
 use crate::component::Client;
 use crate::literal::Name;
@@ -19,7 +19,7 @@ use crate::localization::Words;
 use crate::plan::automation::{AutomatedStep, Automation, Effect};
 use crate::plan::{Instruction, Procedure, ProcedureKind};
 
-pub(super) use self::site::site_lost;
+pub(super) use self::site::site_restore;
 
 /// A section of the runbook, and the commands that run it.
 pub(super) struct Restore {
@@ -28,12 +28,12 @@ pub(super) struct Restore {
 }
 
 /// The restores of each store, from the smallest to the whole store.
-pub(super) fn of_stores(layout: &Layout<'_>) -> Vec<Restore> {
+pub(super) fn store_restores(layout: &Layout<'_>) -> Vec<Restore> {
     let mut all = Vec::new();
     for store in &layout.stores {
         if store.groups.is_empty() {
-            all.extend(snapshot::part_lost(layout, store));
-            all.push(snapshot::data_lost(layout, store));
+            all.extend(snapshot::partial_restore(layout, store));
+            all.push(snapshot::full_restore(layout, store));
             continue;
         }
         // Each of several groups has only a part of a table.
@@ -46,22 +46,22 @@ pub(super) fn of_stores(layout: &Layout<'_>) -> Vec<Restore> {
 }
 
 impl Restore {
-    fn new(id: String, title: Words, explains: Words) -> Self {
+    fn new(id: String, title: Words, explanation: Words) -> Self {
         Self {
-            procedure: Procedure::new(ProcedureKind::Recovery, title, explains).id(id),
+            procedure: Procedure::new(ProcedureKind::Recovery, title, explanation).id(id),
             commands: Vec::new(),
         }
     }
 
     /// Begins a command, to which the following steps belong. `parameters` are written as in a `command` block.
-    fn command(&mut self, verb: &str, subject: &Name, parameters: &str) {
+    fn begin_command(&mut self, verb: &str, subject: &Name, parameters: &str) {
         let line = format!("{verb} {subject} {parameters}");
-        let command = Automation::declared(&self.procedure.id, &line);
+        let command = Automation::parse_declaration(&self.procedure.id, &line);
         self.commands.push(command.expect("valid parameters"));
     }
 
     /// Adds steps that only the command runs.
-    fn automated(&mut self, steps: impl IntoIterator<Item = AutomatedStep>) {
+    fn automated_steps(&mut self, steps: impl IntoIterator<Item = AutomatedStep>) {
         let command = self.commands.last_mut().expect("a command");
         command.steps.extend(steps);
     }
@@ -73,14 +73,14 @@ impl Restore {
 
     /// Adds a step that the command runs and the runbook prints.
     fn step(&mut self, description: Words, step: AutomatedStep) {
-        self.manual_step(manual(description, step.lines.clone()));
-        self.automated([step]);
+        self.manual_step(manual_instruction(description, step.lines.clone()));
+        self.automated_steps([step]);
     }
 
     /// The same, for commands that print nothing when they succeed.
     fn silent_step(&mut self, description: Words, step: AutomatedStep) {
-        self.manual_step(manual(description, step.lines.clone()).expect(""));
-        self.automated([step]);
+        self.manual_step(manual_instruction(description, step.lines.clone()).expect(""));
+        self.automated_steps([step]);
     }
 }
 
@@ -97,44 +97,44 @@ impl StoreLayout<'_> {
             Effect::Healthy,
             format!("{} is healthy", self.name),
         )
-        .with(self.members.iter().map(actions::logs))
+        .with_actions(self.members.iter().map(actions::logs))
     }
 
     /// A process that has seen the newer data must not write to the restored data.
     fn stop_clients(&self) -> Option<AutomatedStep> {
         let title = format!("stop the services that use {}", self.name);
         let step = self.step("stop-clients", Effect::StopClients, title);
-        (!self.clients.is_empty()).then(|| step.with(self.clients.iter().map(stop_client)))
+        (!self.clients.is_empty()).then(|| step.with_actions(self.clients.iter().map(stop_client)))
     }
 
     /// Journals that have a restart in this place know it by this ID.
     fn start_clients(&self) -> Option<AutomatedStep> {
         let title = format!("start the services that use {}", self.name);
         let step = self.step("restart-clients", Effect::StartClients, title);
-        (!self.clients.is_empty()).then(|| step.with(self.clients.iter().map(start_client)))
+        (!self.clients.is_empty()).then(|| step.with_actions(self.clients.iter().map(start_client)))
     }
 
     fn new_backup(&self) -> AutomatedStep {
         self.step("new-backup", Effect::Change, "make a new backup")
-            .with([actions::repeat(&self.backup)])
+            .with_actions([actions::repeat(&self.backup)])
     }
 
-    fn run_setup_tasks(&self) -> Vec<Line> {
-        let tasks = self.tasks.iter();
+    fn run_setup_tasks(&self) -> Vec<ActionLine> {
+        let tasks = self.setup_tasks.iter();
         tasks
             .flat_map(|task| [actions::start(task), actions::repeat(task)])
             .collect()
     }
 }
 
-fn stop_client(client: &Client<'_>) -> Line {
+fn stop_client(client: &Client<'_>) -> ActionLine {
     match client.is_scheduled {
         true => actions::pause(client.name),
         false => actions::stop(client.name),
     }
 }
 
-fn start_client(client: &Client<'_>) -> Line {
+fn start_client(client: &Client<'_>) -> ActionLine {
     match client.is_scheduled {
         true => actions::resume(client.name),
         false => actions::start(client.name),
@@ -156,7 +156,7 @@ fn list_times(layout: &Layout<'_>, stores: &[&StoreLayout<'_>]) -> Instruction {
             rows.push(format!("{}  … from … to …", group.name));
         }
     }
-    manual(
+    manual_instruction(
         text::list_times(),
         [run(layout.repository, BACKUPS, arguments)],
     )

@@ -9,7 +9,8 @@ use serde_json::{Value as Json, json};
 use crate::check::check;
 use crate::component::Cluster;
 use crate::fixture::{
-    APP, DATA, NODES, codes, file, in_pods, on_single_host, plan, started, with_images,
+    APP, DATA, NODES, codes, file, on_single_host, plan, services_text, with_images,
+    with_pods_target,
 };
 use crate::literal::{EnvName, Name};
 use crate::model::{Described as _, ImageRef, Recovery};
@@ -26,10 +27,10 @@ use crate::template::check_against;
 
 use custom_store::Shelf;
 
-pub(super) const WITH: &str = "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1";
+pub(super) const PGBACKREST_IMAGE: &str = "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1";
 
 /// A cluster without components, with this image of Patroni.
-fn empty(patroni: &'static str) -> Cluster {
+fn empty_cluster(patroni: &'static str) -> Cluster {
     let images = with_images(&[
         ("app", "example/app:1.0.0"),
         (
@@ -60,7 +61,7 @@ pub(super) fn full_cluster(
     patroni: &'static str,
     change: impl FnOnce(Backups) -> Backups,
 ) -> Cluster {
-    let mut cluster = empty(patroni);
+    let mut cluster = empty_cluster(patroni);
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd).database("orders"));
     cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
@@ -86,24 +87,32 @@ fn the_template_reads_what_it_is_given() {
 
 #[test]
 fn sound_backups_have_no_findings() {
-    let found = codes(&full_cluster(WITH, |backups| backups));
+    let found = codes(&full_cluster(PGBACKREST_IMAGE, |backups| backups));
     assert!(found.is_empty(), "{found:?}");
     let bucket = || Bucket::new("https://s3.example.com", "lurus-backups").region("eu-1");
-    let found = codes(&full_cluster(WITH, |backups| backups.s3(bucket())));
+    let found = codes(&full_cluster(PGBACKREST_IMAGE, |backups| {
+        backups.s3(bucket())
+    }));
     assert!(found.is_empty(), "{found:?}");
 }
 
 #[test]
 fn what_cannot_be_copied_is_refused() {
     let missing = Shelf::new("elsewhere").reference();
-    let found = codes(&full_cluster(WITH, |backups| backups.of(&missing)));
+    let found = codes(&full_cluster(PGBACKREST_IMAGE, |backups| {
+        backups.of(&missing)
+    }));
     assert_eq!(found, ["error L1301"]);
     // Its members write their own data, which is nothing to copy.
     let itself = backups().reference();
-    let found = codes(&full_cluster(WITH, |backups| backups.of(&itself)));
+    let found = codes(&full_cluster(PGBACKREST_IMAGE, |backups| {
+        backups.of(&itself)
+    }));
     assert_eq!(found, ["error L1301"]);
     let shelf = Shelf::new("shelf").reference();
-    let found = codes(&full_cluster(WITH, |backups| backups.of(&shelf)));
+    let found = codes(&full_cluster(PGBACKREST_IMAGE, |backups| {
+        backups.of(&shelf)
+    }));
     assert_eq!(found, ["error L1301"]);
 }
 
@@ -142,14 +151,14 @@ fn figures_that_cannot_hold_are_refused() {
         ("error L1304", |backups| backups.full("0s").keep("365d")),
     ];
     for (expected, change) in cases {
-        let found = codes(&full_cluster(WITH, change)).join(", ");
+        let found = codes(&full_cluster(PGBACKREST_IMAGE, change)).join(", ");
         assert_eq!(found, expected);
     }
-    let mut cluster = empty(WITH);
+    let mut cluster = empty_cluster(PGBACKREST_IMAGE);
     let shelf = cluster.add(Shelf::new("shelf").on([NODES[0]]));
     cluster.add(Backups::new("backups").on([NODES[0]]).of(&shelf));
     assert_eq!(codes(&cluster), ["error L1303"]);
-    let mut cluster = empty(WITH);
+    let mut cluster = empty_cluster(PGBACKREST_IMAGE);
     cluster.add(backups());
     assert_eq!(codes(&cluster), ["error L1301"]);
 }
@@ -185,9 +194,9 @@ fn backups_need_a_base_for_their_image() {
         ),
         (Some("postgres:16.16-bookworm"), None),
     ] {
-        let mut images = vec![("app", "example/app:1.0.0"), ("patroni", WITH)];
+        let mut images = vec![("app", "example/app:1.0.0"), ("patroni", PGBACKREST_IMAGE)];
         images.extend(postgres.map(|image| ("postgres", image)));
-        let mut cluster = empty(WITH);
+        let mut cluster = empty_cluster(PGBACKREST_IMAGE);
         cluster.inventory = with_images(&images);
         let shelf = cluster.add(Shelf::new("shelf").on([NODES[0]]));
         cluster.add(backups().of(&shelf));
@@ -207,7 +216,7 @@ fn backups_have_an_image_of_their_own() {
         let nats = crate::product::nats::Nats::new("nats")
             .on(NODES)
             .stream(stream);
-        let mut cluster = full_cluster(WITH, |backups| {
+        let mut cluster = full_cluster(PGBACKREST_IMAGE, |backups| {
             backups.of(&cache.reference()).of(&nats.reference())
         });
         cluster.add(cache);
@@ -217,7 +226,7 @@ fn backups_have_an_image_of_their_own() {
             ("etcd", "quay.io/coreos/etcd:v3.5.37"),
             ("haproxy", "haproxy:3.2.31-alpine"),
             ("nats", "nats:2.15.4-alpine"),
-            ("patroni", WITH),
+            ("patroni", PGBACKREST_IMAGE),
             ("postgres", "postgres:16.16-bookworm"),
             ("redis", redis),
         ]);
@@ -267,11 +276,11 @@ fn members_and_backups_install_the_pinned_extension_release() {
 #[test]
 fn the_tools_of_redis_come_from_an_image_that_exists_and_run_on_the_base() {
     let with = |postgres, is_backed_up: bool| {
-        let mut cluster = empty(WITH);
+        let mut cluster = empty_cluster(PGBACKREST_IMAGE);
         cluster.inventory = with_images(&[
             ("nats", "nats:2.15.4-alpine"),
             ("nats-exporter", "natsio/prometheus-nats-exporter:0.20.3"),
-            ("patroni", WITH),
+            ("patroni", PGBACKREST_IMAGE),
             ("postgres", postgres),
             ("redis", "redis:8.4.0-alpine"),
             ("redis-exporter", "oliver006/redis_exporter:v1.97.0-alpine"),
@@ -305,10 +314,10 @@ fn the_tools_of_redis_come_from_an_image_that_exists_and_run_on_the_base() {
 #[test]
 fn only_a_store_with_backups_adds_its_tools() {
     let with = |choose: &dyn Fn(&str) -> bool| {
-        let mut cluster = empty(WITH);
+        let mut cluster = empty_cluster(PGBACKREST_IMAGE);
         cluster.inventory = with_images(&[
             ("nats", "nats:2.15.4-alpine"),
-            ("patroni", WITH),
+            ("patroni", PGBACKREST_IMAGE),
             ("postgres", "postgres:16.16-trixie"),
             ("redis", "redis:7.2.17-alpine"),
             ("redis-exporter", "oliver006/redis_exporter:v1.97.0-alpine"),
@@ -326,7 +335,10 @@ fn only_a_store_with_backups_adds_its_tools() {
     };
     let plan = plan(&with(&|name| name == "valkey"), "hosts");
     let workload = plan.workload(&checked("backups")).expect("a repository");
-    let mut bases = workload.to_build().expect("a Dockerfile").bases();
+    let mut bases = workload
+        .required_build()
+        .expect("a Dockerfile")
+        .base_images();
     bases.dedup();
     let bases = Vec::from_iter(bases.iter().map(ToString::to_string));
     assert_eq!(
@@ -340,10 +352,10 @@ fn only_a_store_with_backups_adds_its_tools() {
 #[test]
 fn the_programs_of_a_store_are_of_the_release_that_it_runs() {
     let with = |cache| {
-        let mut cluster = empty(WITH);
+        let mut cluster = empty_cluster(PGBACKREST_IMAGE);
         cluster.inventory = with_images(&[
             ("cache", cache),
-            ("patroni", WITH),
+            ("patroni", PGBACKREST_IMAGE),
             ("postgres", "postgres:16.16-bookworm"),
             ("redis", "redis:7.2.17-alpine"),
             ("redis-exporter", "oliver006/redis_exporter:v1.97.0-alpine"),
@@ -370,7 +382,7 @@ fn the_programs_of_a_store_are_of_the_release_that_it_runs() {
 
 #[test]
 fn members_and_the_repository_connect_and_do_not_wait_for_each_other() {
-    let cluster = full_cluster(WITH, |backups| backups);
+    let cluster = full_cluster(PGBACKREST_IMAGE, |backups| backups);
     let plan = plan(&cluster, "hosts");
     for (from, to, port) in [
         ("pg", "backups", "archive"),
@@ -391,7 +403,7 @@ fn members_and_the_repository_connect_and_do_not_wait_for_each_other() {
 
 #[test]
 fn members_send_their_log() {
-    let cluster = full_cluster(WITH, |backups| backups.archives("90s"));
+    let cluster = full_cluster(PGBACKREST_IMAGE, |backups| backups.archives("90s"));
     let patroni = file(&cluster, "hosts/node-1/config/pg-1/patroni/patroni.yml");
     for line in [
         "archive_mode: \"on\"",
@@ -416,25 +428,25 @@ fn members_send_their_log() {
     ] {
         assert!(archive.lines().any(|found| found == line), "{line}");
     }
-    let file = started(&cluster, "node-1");
+    let file = services_text(&cluster, "node-1");
     assert!(file.contains("/etc/pgbackrest/start.sh"), "{file}");
 }
 
 #[test]
 fn other_clusters_notice_nothing() {
-    let mut cluster = empty(WITH);
+    let mut cluster = empty_cluster(PGBACKREST_IMAGE);
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let pg = cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd).database("orders"));
     cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
     let patroni = file(&cluster, "hosts/node-1/config/pg-1/patroni/patroni.yml");
     assert!(!patroni.contains("archive"), "{patroni}");
-    let file = started(&cluster, "node-1");
+    let file = services_text(&cluster, "node-1");
     assert!(!file.contains("pgbackrest"), "{file}");
 }
 
 #[test]
 fn the_repository_knows_what_it_keeps() {
-    let cluster = full_cluster(WITH, |backups| backups);
+    let cluster = full_cluster(PGBACKREST_IMAGE, |backups| backups);
     let site = file(
         &cluster,
         "hosts/node-3/config/backups-1/backups/backups.json",
@@ -474,7 +486,7 @@ fn the_repository_knows_what_it_keeps() {
 #[test]
 fn a_bucket_takes_the_place_of_the_disk() {
     let bucket = Bucket::new("https://s3.example.com:9000", "lurus-backups").region("eu-1");
-    let cluster = full_cluster(WITH, |backups| backups.s3(bucket));
+    let cluster = full_cluster(PGBACKREST_IMAGE, |backups| backups.s3(bucket));
     let path = "hosts/node-3/config/backups-1/backups/pgbackrest.conf";
     let archive = file(&cluster, path);
     for line in [
@@ -519,7 +531,12 @@ fn a_bucket_takes_the_place_of_the_disk() {
 /// A laptop's backups would become the newest ones of production.
 #[test]
 fn local_knows_neither_the_bucket_nor_its_key() {
-    let with = |bucket| crate::compile(&full_cluster(WITH, |backups| backups.s3(bucket))).unwrap();
+    let with = |bucket| {
+        crate::compile(&full_cluster(PGBACKREST_IMAGE, |backups| {
+            backups.s3(bucket)
+        }))
+        .unwrap()
+    };
     let bucket = Bucket::new("https://s3.example.com", "lurus-backups");
     let uses_bucket = |compiled: &crate::Compiled, target: &str| {
         let plan = &compiled.plans[target];
@@ -554,7 +571,7 @@ fn local_knows_neither_the_bucket_nor_its_key() {
 fn a_virtual_hosted_bucket_is_a_part_of_the_host_name() {
     let store = "https://oss.example.com";
     let bucket = Bucket::new(store, "lurus-backups").virtual_hosted();
-    let cluster = full_cluster(WITH, |backups| backups.s3(bucket));
+    let cluster = full_cluster(PGBACKREST_IMAGE, |backups| backups.s3(bucket));
     let folder = "hosts/node-3/config/backups-1/backups";
     let archive = file(&cluster, &format!("{folder}/pgbackrest.conf"));
     assert!(archive.contains("\nrepo1-s3-uri-style=host\n"), "{archive}");
@@ -578,7 +595,7 @@ fn a_virtual_hosted_bucket_is_a_part_of_the_host_name() {
 #[test]
 fn renamed_options_are_no_change() {
     let record = |schedule: &str| {
-        Record::of(&full_cluster(WITH, |backups| {
+        Record::of(&full_cluster(PGBACKREST_IMAGE, |backups| {
             let backups = backups.schedule(schedule).restore_tests("monday 04:00");
             backups.passphrase_stored("a safe")
         }))
@@ -601,7 +618,7 @@ fn renamed_options_are_no_change() {
 
 #[test]
 fn another_place_or_pass_endangers_what_is_kept() {
-    let plan = plan(&full_cluster(WITH, |backups| backups), "hosts");
+    let plan = plan(&full_cluster(PGBACKREST_IMAGE, |backups| backups), "hosts");
     let repository = plan.workload(&checked("backups")).expect("it runs");
     let is_danger = |cost: &Cost| matches!(cost, Cost::DataDanger(_));
     let pass = checked::<EnvName>("PGBACKREST_REPO1_CIPHER_PASS");
@@ -619,7 +636,7 @@ fn every_secret_says_what_another_value_costs() {
         own.map(|(secret, rotation)| (secret.to_string(), rotation.steps))
             .collect::<Vec<_>>()
     };
-    let on_disk = secrets(&full_cluster(WITH, |backups| backups));
+    let on_disk = secrets(&full_cluster(PGBACKREST_IMAGE, |backups| backups));
     let [(link, _), (pass, turns)] = &on_disk[..] else {
         panic!("{on_disk:?}");
     };
@@ -630,28 +647,30 @@ fn every_secret_says_what_another_value_costs() {
     };
     assert_eq!(command.last().map(String::as_str), Some("renew"));
     let bucket = Bucket::new("https://s3.example.com", "lurus-backups");
-    let in_bucket = secrets(&full_cluster(WITH, |backups| backups.s3(bucket)));
+    let in_bucket = secrets(&full_cluster(PGBACKREST_IMAGE, |backups| {
+        backups.s3(bucket)
+    }));
     assert_eq!(in_bucket.len(), 4);
 }
 
 /// Only an operator can make a platform forget the elections that it remembers.
 #[test]
 fn an_earlier_moment_ends_the_last_election() {
-    let cluster = in_pods(full_cluster(WITH, |backups| backups));
+    let cluster = with_pods_target(full_cluster(PGBACKREST_IMAGE, |backups| backups));
     for target in TARGETS {
         let plan = plan(&cluster, target.name());
         let procedures = plan.operations[&checked::<Name>("backups")].iter();
         let steps = procedures.flat_map(|procedure| &procedure.steps);
-        let mut acts = steps.flat_map(|step| &step.actions);
+        let mut actions = steps.flat_map(|step| &step.actions);
         let remembers = target.elections(plan.identity()).is_some();
-        let forgets = acts.any(|(_, act)| *act == MemberAction::Forget);
+        let forgets = actions.any(|(_, action)| *action == MemberAction::ClearElectionState);
         assert_eq!(forgets, remembers, "{}", target.name());
     }
 }
 
 #[test]
 fn every_scheme_of_postgresql_has_an_archive() {
-    let mut cluster = empty(WITH);
+    let mut cluster = empty_cluster(PGBACKREST_IMAGE);
     let pg = cluster.add(Streaming::new("pg").on(NODES).database("orders"));
     cluster.add(HaProxy::new("haproxy").on(NODES).postgres(&pg));
     cluster.add(backups().of(&pg));
@@ -670,7 +689,7 @@ fn every_scheme_of_postgresql_has_an_archive() {
     let member = file(&cluster, &format!("{folder}/member.sh"));
     assert!(member.contains("\nfetch_wal() {\n"), "{member}");
 
-    let mut cluster = empty(WITH);
+    let mut cluster = empty_cluster(PGBACKREST_IMAGE);
     cluster.accept(
         "L0804",
         "no release of the image of Citus is without faults",
@@ -699,7 +718,10 @@ fn every_scheme_of_postgresql_has_an_archive() {
 fn the_claim_is_held_by_what_is_promised() {
     let claims = |losing: &str| {
         let claim = Recovery::to(&backups().reference());
-        codes(&full_cluster(WITH, |backups| backups).recovers(claim.losing(losing).within("1h")))
+        codes(
+            &full_cluster(PGBACKREST_IMAGE, |backups| backups)
+                .recovers(claim.losing(losing).within("1h")),
+        )
     };
     // A run every six hours, which may take two.
     assert!(claims("8h").is_empty());
@@ -709,7 +731,7 @@ fn the_claim_is_held_by_what_is_promised() {
 #[test]
 fn a_claim_about_keys_that_are_evicted_is_reported() {
     let is_reported = |policy, is_claimed: bool| {
-        let mut cluster = empty(WITH);
+        let mut cluster = empty_cluster(PGBACKREST_IMAGE);
         let cache = cluster.add(Redis::new("cache").on([NODES[0]]).policy(policy));
         let backups = cluster.add(backups().of(&cache));
         if is_claimed {
@@ -725,12 +747,12 @@ fn a_claim_about_keys_that_are_evicted_is_reported() {
 /// Some servers hold all of their data in memory, and the task that copies it has no room for that.
 #[test]
 fn a_copy_comes_back_with_as_much_memory_as_in_its_drill() {
-    let plan = plan(&full_cluster(WITH, |backups| backups), "hosts");
+    let plan = plan(&full_cluster(PGBACKREST_IMAGE, |backups| backups), "hosts");
     let procedures = plan.operations[&checked::<Name>("backups")].iter();
-    let acts = procedures.flat_map(|procedure| &procedure.steps);
-    let acts = acts.flat_map(|step| &step.actions);
-    let restores = acts.filter(
-        |(_, act)| matches!(act, MemberAction::Instead(words) if words.contains(&"restore".into())),
+    let actions = procedures.flat_map(|procedure| &procedure.steps);
+    let actions = actions.flat_map(|step| &step.actions);
+    let restores = actions.filter(
+        |(_, action)| matches!(action, MemberAction::RunOneOff(words) if words.contains(&"restore".into())),
     );
     let by: BTreeSet<&str> = restores.map(|(member, _)| member.as_str()).collect();
     assert_eq!(by, BTreeSet::from(["backups-shelf-try"]));
@@ -740,13 +762,14 @@ fn a_copy_comes_back_with_as_much_memory_as_in_its_drill() {
 
 #[test]
 fn clients_of_postgresql_wait_for_no_other_store() {
-    let plan = plan(&full_cluster(WITH, |backups| backups), "hosts");
+    let plan = plan(&full_cluster(PGBACKREST_IMAGE, |backups| backups), "hosts");
     let procedures = plan.operations[&checked::<Name>("backups")].iter();
     let site = procedures.filter(|procedure| procedure.id == "site-lost");
-    let acts = site.flat_map(|procedure| &procedure.steps);
-    let acts: Vec<&(Name, MemberAction)> = acts.flat_map(|step| &step.actions).collect();
+    let actions = site.flat_map(|procedure| &procedure.steps);
+    let actions: Vec<&(Name, MemberAction)> = actions.flat_map(|step| &step.actions).collect();
     let of = |wanted: &str| {
-        acts.iter()
+        actions
+            .iter()
             .position(|(member, _)| member.as_str() == wanted)
     };
     let balancer = of("haproxy-1").expect("a step that starts it");
@@ -756,7 +779,7 @@ fn clients_of_postgresql_wait_for_no_other_store() {
 
 #[test]
 fn the_end_to_end_test_finds_its_procedures() {
-    let plan = plan(&full_cluster(WITH, |backups| backups), "local");
+    let plan = plan(&full_cluster(PGBACKREST_IMAGE, |backups| backups), "local");
     let procedures = &plan.operations[&checked::<Name>("backups")];
     for id in [
         "made",

@@ -12,7 +12,7 @@ use crate::localization::Words;
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Resources, SharedVolume, Symbol, Text, Workload, checked,
 };
-use crate::product::backups::common::Common;
+use crate::product::backups::common::BackupLowering;
 use crate::product::backups::{Backups, Store};
 use crate::product::postgres::{POSTGRES, archive};
 
@@ -23,11 +23,11 @@ const MEMORY: Size = Size::mib(64);
 const SECRET: &str = "volumes";
 
 /// The group that serves the volumes of a service.
-pub(super) fn server_of(backups: &Backups, service: &Name) -> Name {
+pub(super) fn server_group(backups: &Backups, service: &Name) -> Name {
     backups.meta.derive(&format!("{service}-files"))
 }
 
-fn endpoint_of(backups: &Backups, service: &Name) -> EndpointRef {
+fn server_endpoint(backups: &Backups, service: &Name) -> EndpointRef {
     EndpointRef {
         component: backups.meta.name.value.clone(),
         endpoint: format!("{PORT}-{service}").into(),
@@ -40,7 +40,7 @@ fn secret(backups: &Backups) -> SecretName {
 
 /// The volumes as a store with a backup program.
 pub(super) fn volume_backup(backups: &Backups, service: &Name, files: &Files) -> Copied {
-    let server = Value::from(endpoint_of(backups, service));
+    let server = Value::from(server_endpoint(backups, service));
     let copier = Copier {
         file: "volumes.py",
         text: PROGRAM.to_owned(),
@@ -67,12 +67,12 @@ pub(super) fn declare(
     let services = stores.iter();
     let services = services.filter_map(|store| Some((store.name, store.files.as_ref()?)));
     for (before, (service, files)) in (0_u16..).zip(services) {
-        let name = server_of(backups, service);
+        let name = server_group(backups, service);
         // A number above 65535 becomes a port conflict, which a check reports.
         let port = first.offset(before).unwrap_or(first);
         let ports = [(PORT.into(), port, origin.clone())];
         let members = place_sidecars(meta, site, &name, [files.host], MEMORY, &ports);
-        let endpoint = endpoint_of(backups, service).endpoint;
+        let endpoint = server_endpoint(backups, service).endpoint;
         declaration.endpoints.push(Endpoint {
             transport: Transport::Verified { authorities: None },
             ..Endpoint::new(endpoint, "volumes", name.clone(), PORT, Reach::Each)
@@ -92,7 +92,7 @@ pub(super) fn declare(
     }
 }
 
-impl Common<'_> {
+impl BackupLowering<'_> {
     /// `None` if the store is not a service.
     pub(super) fn volume_server(&self, store: &Store<'_>) -> Option<Workload> {
         let files = store.files.as_ref()?;
@@ -102,9 +102,12 @@ impl Common<'_> {
             format!("把 {service} 的数据卷提供给备份"),
         );
         let args = ["/etc/volumes/volumes.py", "serve"];
-        let name = server_of(backups, service);
-        let workload = self.workload(&name, summary, MEMORY, &POSTGRES, &args);
-        let programs = [("volumes.py", PROGRAM), ("link.sh", archive::LINK)];
+        let name = server_group(backups, service);
+        let workload = self.python_workload(&name, summary, MEMORY, &POSTGRES, &args);
+        let programs = [
+            ("volumes.py", PROGRAM),
+            ("link.sh", archive::CERTIFICATE_SCRIPT),
+        ];
         let programs = programs
             .map(|(name, text)| ConfigFile::new(name, Body::Lines(text.into()), Cost::Restart));
         let env = [

@@ -9,17 +9,17 @@ use crate::report::Report;
 
 /// The rules of this product, by code.
 pub(crate) const RULES: &[Rule] = &[
-    HTTP,
-    ONCE,
+    HTTP_PROTOCOL,
+    UNIQUE_PATHS,
     IDLE_TIMEOUT,
     NO_ROUTES,
-    BODY,
+    BODY_LIMIT,
     SINGLE_INSTANCE,
-    edge::OPTIONS,
+    edge::EDGE_OPTIONS,
     super::private_name::PRIVATE_NAME,
 ];
 
-const HTTP: Rule = Rule {
+const HTTP_PROTOCOL: Rule = Rule {
     code: "L1244",
     ensures: "Ensure every Caddy route points to an HTTP service.",
     explain: balancer::HTTP_PROTOCOL_HELP,
@@ -27,7 +27,7 @@ const HTTP: Rule = Rule {
     check: Check::Described(check_http_protocol),
 };
 
-const ONCE: Rule = Rule {
+const UNIQUE_PATHS: Rule = Rule {
     code: "L1245",
     ensures: "Ensure every Caddy path has only one route.",
     explain: r#"If two routes have the same path, Caddy uses the first and reports no error. Requests for the second route never reach it.
@@ -35,7 +35,7 @@ Caddy ignores case when it compares paths, so `/V1/` and `/v1/` are the same pat
 
 Different paths may overlap: the route with the longest matching path gets the request."#,
     source: "the handle directive of Caddy: mutually exclusive, first match; its path matcher: case-insensitive",
-    check: Check::Described(once),
+    check: Check::Described(check_unique_paths),
 };
 
 const IDLE_TIMEOUT: Rule = Rule {
@@ -66,7 +66,7 @@ Add a route to each service, with the reference that `add` returned:
     check: Check::Described(check_has_routes),
 };
 
-const BODY: Rule = Rule {
+const BODY_LIMIT: Rule = Rule {
     code: "L1249",
     ensures: "Ensure Caddy limits request bodies, and accepts every body that the edge accepts.",
     explain: r#"If the edge accepts a body that is too large for Caddy, the request is aborted midway: the user sees an
@@ -79,7 +79,7 @@ first chunks, with status 200.
 
 Give Caddy the limit of the edge, or a larger one (`.max_body("64MiB")`)."#,
     source: "request_body of Caddy, client_max_body_size of Nginx; golang/go#40747 for bodies without a limit",
-    check: Check::Described(bodies),
+    check: Check::Described(check_body_limits),
 };
 
 const SINGLE_INSTANCE: Rule = Rule {
@@ -104,29 +104,35 @@ fn balancer_routes<'v>(view: &'v View<'_>) -> impl Iterator<Item = BalancerRoute
             competitors: caddy.routes().collect(),
             requests: route.path.to_string(),
             balancer: &caddy.meta.name.value,
-            waits: caddy.idle_timeout(route),
+            idle_timeout: caddy.idle_timeout(route),
         })
     })
 }
 
 fn check_http_protocol(view: &View<'_>, report: &mut Report) {
-    balancer::check_http_protocol(view, &HTTP, balancer_routes(view), report);
+    balancer::check_http_protocol(view, &HTTP_PROTOCOL, balancer_routes(view), report);
 }
 
 fn check_idle_timeout(view: &View<'_>, report: &mut Report) {
     balancer::check_idle_timeout(view, &IDLE_TIMEOUT, balancer_routes(view), report);
     for (caddy, _) in view.all::<Caddy>() {
-        let own =
+        let own_routes =
             balancer_routes(view).filter(|forwarded| *forwarded.balancer == caddy.meta.name.value);
-        balancer::drains(view, &IDLE_TIMEOUT, caddy.drain.as_ref(), own, report);
+        balancer::check_drain_timeout(
+            view,
+            &IDLE_TIMEOUT,
+            caddy.drain.as_ref(),
+            own_routes,
+            report,
+        );
     }
 }
 
-fn once(view: &View<'_>, report: &mut Report) {
+fn check_unique_paths(view: &View<'_>, report: &mut Report) {
     for (caddy, _) in view.all::<Caddy>() {
         let name = &caddy.meta.name.value;
-        balancer::once(
-            &ONCE,
+        balancer::check_unique_paths(
+            &UNIQUE_PATHS,
             caddy.routes(),
             |route| route.paths().to_ascii_lowercase(),
             |route| format!("{} of `{name}`", route.path),
@@ -176,14 +182,14 @@ fn check_single_instance(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn bodies(view: &View<'_>, report: &mut Report) {
+fn check_body_limits(view: &View<'_>, report: &mut Report) {
     for (caddy, _) in view.all::<Caddy>() {
         let name = &caddy.meta.name.value;
-        let (takes, origin) = caddy.max_body_or_default().into_parts();
+        let (caddy_limit, origin) = caddy.max_body_or_default().into_parts();
         // Caddy reads 0, and a number that does not fit into 64 signed bits, as no limit.
-        if takes.bytes() == 0 || i64::try_from(takes.bytes()).is_err() {
+        if caddy_limit.bytes() == 0 || i64::try_from(caddy_limit.bytes()).is_err() {
             report.push(
-                BODY.error(format!("`{name}` has no size limit for request bodies"))
+                BODY_LIMIT.error(format!("`{name}` has no size limit for request bodies"))
                     .primary(origin, "this size means no limit")
                     .help("write the largest size that a request body may have, such as `.max_body(\"64MiB\")`"),
             );
@@ -191,38 +197,39 @@ fn bodies(view: &View<'_>, report: &mut Report) {
         }
         for (nginx, _) in view.all::<Nginx>() {
             for (route, limit) in nginx.custom_body_limits() {
-                if route.to.component == *name && (limit.value > takes || limit.value.bytes() == 0)
+                if route.to.component == *name
+                    && (limit.value > caddy_limit || limit.value.bytes() == 0)
                 {
                     report.push(
-                        BODY.warning(format!("`{name}` accepts request bodies up to {takes}, but a route to it accepts more"))
-                            .primary(origin.clone(), format!("accepts up to {takes}"))
+                        BODY_LIMIT.warning(format!("`{name}` accepts request bodies up to {caddy_limit}, but a route to it accepts more"))
+                            .primary(origin.clone(), format!("accepts up to {caddy_limit}"))
                             .secondary(limit.origin, "accepts more")
                             .help(format!("write the same size with `.max_body(…)` on `{name}`")),
                     );
                 }
             }
-            let (lets, edge) = nginx.largest_body();
-            let unlimited = lets.bytes() == 0;
-            let leads_here = nginx.routes().any(|route| route.to.component == *name);
-            if !leads_here || (lets <= takes && !unlimited) {
+            let (edge_limit, edge) = nginx.max_body_size();
+            let unlimited = edge_limit.bytes() == 0;
+            let routes_to_caddy = nginx.routes().any(|route| route.to.component == *name);
+            if !routes_to_caddy || (edge_limit <= caddy_limit && !unlimited) {
                 continue;
             }
             let edge_name = &nginx.meta().name.value;
-            let (through, help) = if unlimited {
-                let help = format!("write `.max_body(\"{takes}\")` on `{edge_name}`");
+            let (allowed_size, help) = if unlimited {
+                let help = format!("write `.max_body(\"{caddy_limit}\")` on `{edge_name}`");
                 ("any size".to_owned(), help)
             } else {
                 let help = format!(
-                    "write `.max_body(\"{lets}\")` on `{name}`, or a smaller size on `{edge_name}`"
+                    "write `.max_body(\"{edge_limit}\")` on `{name}`, or a smaller size on `{edge_name}`"
                 );
-                (lets.to_string(), help)
+                (edge_limit.to_string(), help)
             };
             report.push(
-                BODY.error(format!(
-                    "`{name}` accepts request bodies up to {takes}, but `{edge_name}` accepts {through}"
+                BODY_LIMIT.error(format!(
+                    "`{name}` accepts request bodies up to {caddy_limit}, but `{edge_name}` accepts {allowed_size}"
                 ))
-                .primary(origin.clone(), format!("accepts up to {takes}"))
-                .secondary(edge, format!("accepts {through}"))
+                .primary(origin.clone(), format!("accepts up to {caddy_limit}"))
+                .secondary(edge, format!("accepts {allowed_size}"))
                 .help(help),
             );
         }

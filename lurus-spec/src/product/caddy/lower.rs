@@ -4,19 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use crate::component::{Lowering, ResolvedEndpoint, is_since};
+use crate::component::{Lowering, ResolvedEndpoint, is_at_least_version};
 use crate::literal::{DomainName, Duration, Size};
 use crate::localization::Words;
 use crate::plan::ambiguous_paths::{self, RejectedRequests};
 use crate::plan::{
-    Body, ConfigDir, ConfigFile, Cost, DeniedPath, Health, Internal, PlatformService, Resources,
-    Stop, Symbol, Text, Volume, Workload, checked,
+    Body, ConfigDir, ConfigFile, Cost, DeniedPath, Health, PlatformService, Resources, Stop,
+    Symbol, Text, Volume, Workload, WorkloadInternals, checked,
 };
 use crate::product::caddy::requests::{self, StrippedHeaders};
 use crate::product::caddy::{
-    ANSWERS_WITHIN, CHECK_INTERVAL, CONNECTS_WITHIN, Caddy, FAIL_DURATION, HTTP, METRICS, OPEN,
+    CHECK_INTERVAL, CONNECT_TIMEOUT_SECS, Caddy, FAIL_DURATION, HTTP, METRICS, PUBLIC_PORTS,
+    READINESS_TIMEOUT_SECS,
 };
-use crate::product::common::http::balancer::{self, HEALTHY, local_readiness, low_ports, time};
+use crate::product::common::http::balancer::{
+    self, HEALTH_PATH, allow_low_ports, format_duration, local_readiness,
+};
 use crate::product::nginx::Route;
 use crate::template;
 
@@ -128,17 +131,17 @@ pub(super) struct Handler {
 }
 
 /// The directory of the program's copy. It exists in the image, and every user may write to it.
-const RUN: &str = "/tmp";
+const RUN_DIR: &str = "/tmp";
 /// The socket for commands.
-const ADMIN: &str = "/tmp/admin.sock";
+const ADMIN_SOCKET: &str = "/tmp/admin.sock";
 /// The directory for certificates. It exists in the image, and every user may write to it, so a new volume there is like that, too.
 const DATA_DIR: &str = "/var/tmp";
 /// Loads a changed file. An invalid file changes nothing.
-const RELOAD: &str =
+const RELOAD_COMMAND: &str =
     "/tmp/caddy-copy reload --config /etc/caddy/Caddyfile --adapter caddyfile --force";
 /// The first release that gets `stream_close_delay`. Caddy has it since 2.7, but some images with the tag 2.7 contain an older
 /// program, which would not start with it.
-const CLOSES_LATER: [u64; 2] = [2, 8];
+const CLOSE_DELAY_SINCE: [u64; 2] = [2, 8];
 /// The first release that is known to keep the body of a request when it cannot connect (caddyserver/caddy#7546).
 const RETRIES_BODIES_SINCE: [u64; 3] = [2, 11, 4];
 /// An arbitrary unprivileged user: the image has only root.
@@ -170,7 +173,7 @@ pub(super) fn lower(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Workload> {
     if is_behind_nginx(caddy, lowering) && meta.hosts().len() > 1 {
         start += "# Nginx drains this instance before it restarts, so that no request fails.\n";
     }
-    let [_, (https, _)] = OPEN;
+    let [_, (https, _)] = PUBLIC_PORTS;
     let names = || caddy.domains.iter().map(|name| name.value.to_string());
     let sites = names().map(|name| (name, https.into())).collect();
     let routes = caddy.routes().filter(|route| !route.is_grpc());
@@ -186,15 +189,15 @@ pub(super) fn lower(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Workload> {
         command: ["sh", "/etc/caddy/start.sh"].map(Text::from).to_vec(),
         // Caddy stores its last configuration and its certificates there. The configuration is not read.
         env: BTreeMap::from([
-            (checked("XDG_CONFIG_HOME"), RUN.into()),
+            (checked("XDG_CONFIG_HOME"), RUN_DIR.into()),
             (
                 checked("XDG_DATA_HOME"),
-                if is_open { DATA_DIR } else { RUN }.into(),
+                if is_open { DATA_DIR } else { RUN_DIR }.into(),
             ),
         ]),
         volumes: volume.into_iter().collect(),
-        kernel: is_open.then(|| low_ports(80)).into_iter().collect(),
-        published: OPEN
+        kernel: is_open.then(|| allow_low_ports(80)).into_iter().collect(),
+        published: PUBLIC_PORTS
             .iter()
             .filter(|_| is_open)
             .map(|(name, _)| (*name).into())
@@ -202,26 +205,30 @@ pub(super) fn lower(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Workload> {
         config: vec![ConfigDir {
             mount: checked("/etc/caddy"),
             files: vec![
-                file("Caddyfile", config.into(), Cost::Reload(RELOAD.to_owned())),
+                file(
+                    "Caddyfile",
+                    config.into(),
+                    Cost::Reload(RELOAD_COMMAND.to_owned()),
+                ),
                 file("start.sh", start.into(), Cost::Restart),
             ],
         }],
-        health: Some(Health::http(METRICS, HEALTHY, Duration::secs(10))),
+        health: Some(Health::http(METRICS, HEALTH_PATH, Duration::secs(10))),
         stop: Stop {
             signal: None,
             grace: Duration::millis(drain.as_millis() + 5000),
             needed: drain,
         },
-        scratch_programs: vec![checked(RUN)],
+        scratch_programs: vec![checked(RUN_DIR)],
         // Only the start script writes there. The rest of the memory is for requests.
         scratch_size: Some(Size::of_bytes(caddy.instance_memory().bytes() / 4 * 3)),
         sites,
         site_paths,
         needs_proxy_protocol: caddy.access().proxy_protocol,
-        internal: Internal {
+        internal: WorkloadInternals {
             access_log: Some(access_log(caddy)),
-            host_kernel: Vec::from_iter(is_balancer.then(balancer::retransmissions)),
-            ..Internal::default()
+            host_kernel: Vec::from_iter(is_balancer.then(balancer::retransmission_limit)),
+            ..WorkloadInternals::default()
         },
         ..lowering.workload(
             meta,
@@ -240,7 +247,7 @@ pub(super) fn lower(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Workload> {
 
 pub(super) fn access_log(caddy: &Caddy) -> String {
     let folder = if caddy.domains.is_empty() {
-        RUN
+        RUN_DIR
     } else {
         DATA_DIR
     };
@@ -276,7 +283,7 @@ fn configuration(caddy: &Caddy, lowering: &Lowering<'_>) -> Configuration {
     let access = caddy.access();
     let proxies = caddy.access_options().networks();
     let redirects = caddy.redirects.iter().map(|set| Redirection {
-        addresses: addresses(caddy, &set.value.from),
+        addresses: site_addresses(caddy, &set.value.from),
         bind: public_bind(caddy, lowering),
         to: set.value.to.value.to_string(),
     });
@@ -284,7 +291,7 @@ fn configuration(caddy: &Caddy, lowering: &Lowering<'_>) -> Configuration {
     let denied = lowering.denied_paths(&caddy.site(caddy.domains.first()));
     let routes = handlers(caddy, &routes, &denied, lowering);
     let counts: BTreeSet<usize> = routes.iter().map(|route| route.count).collect();
-    let is_recent = is_since(&lowering.image(&caddy.meta), &CLOSES_LATER);
+    let is_recent = is_at_least_version(&lowering.image(&caddy.meta), &CLOSE_DELAY_SINCE);
     Configuration {
         is_checked_through: routes.iter().any(|route| route.is_checked_through),
         snippets: counts
@@ -303,22 +310,22 @@ fn configuration(caddy: &Caddy, lowering: &Lowering<'_>) -> Configuration {
         default_name: default_name.unwrap_or_default(),
         redirects: redirects.collect(),
         denied: DeniedPath::pattern(&denied),
-        dot_segments: ambiguous_paths::dot_segments(),
-        misspelled: requests::refusals(caddy, &denied),
-        admin: ADMIN,
+        dot_segments: ambiguous_paths::dot_segment_pattern(),
+        misspelled: requests::rejected_requests(caddy, &denied),
+        admin: ADMIN_SOCKET,
         bind: Symbol::OwnBind.token(),
         sites: sites(caddy, &edge.join(" "), lowering),
         domains: !caddy.domains.is_empty(),
-        open_http: port(OPEN[0].0),
-        open_https: port(OPEN[1].0),
+        open_http: port(PUBLIC_PORTS[0].0),
+        open_https: port(PUBLIC_PORTS[1].0),
         metrics_port: port(METRICS),
-        healthy: HEALTHY,
-        drain: time(caddy.drain_or_default().value),
+        healthy: HEALTH_PATH,
+        drain: format_duration(caddy.drain_or_default().value),
         closes_later: is_recent,
         max_body: caddy.max_body_or_default().value.bytes(),
         asked_every: CHECK_INTERVAL,
-        answers_within: ANSWERS_WITHIN,
-        connects_within: CONNECTS_WITHIN,
+        answers_within: READINESS_TIMEOUT_SECS,
+        connects_within: CONNECT_TIMEOUT_SECS,
         left_out: FAIL_DURATION,
         edge: edge.join(" "),
         routes,
@@ -342,7 +349,9 @@ fn sites(caddy: &Caddy, edge: &str, lowering: &Lowering<'_>) -> Vec<Site> {
         return vec![inner];
     }
     let domains = caddy.domains.iter();
-    let domains: Vec<String> = domains.map(|set| addresses(caddy, &set.value)).collect();
+    let domains: Vec<String> = domains
+        .map(|set| site_addresses(caddy, &set.value))
+        .collect();
     let proxied = !caddy.proxies.is_empty();
     let outer = Site {
         addresses: domains.join(", "),
@@ -364,7 +373,7 @@ fn sites(caddy: &Caddy, edge: &str, lowering: &Lowering<'_>) -> Vec<Site> {
 
 /// The site addresses of a domain name. Caddy's automatic redirect to HTTPS knows no proxies, so behind them the site has the
 /// HTTP port too.
-fn addresses(caddy: &Caddy, name: &DomainName) -> String {
+fn site_addresses(caddy: &Caddy, name: &DomainName) -> String {
     match caddy.proxies.is_empty() {
         true => format!("https://{name}"),
         false => format!("http://{name}, https://{name}"),
@@ -374,7 +383,7 @@ fn addresses(caddy: &Caddy, name: &DomainName) -> String {
 /// The IP addresses on which domain names are served.
 fn public_bind(caddy: &Caddy, lowering: &Lowering<'_>) -> String {
     let public = Symbol::IfPublic(" ".to_owned(), String::new());
-    match lowering.has_public(&caddy.meta) {
+    match lowering.has_public_address(&caddy.meta) {
         true => format!("{}{public}", Symbol::OwnBind),
         false => Symbol::OwnBind.token(),
     }
@@ -408,14 +417,14 @@ fn handlers(
 pub(super) fn crosses_hosts(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> bool {
     let name = &caddy.meta.name.value;
     !matches!(
-        lowering.reached(name, &route.to),
+        lowering.resolve_endpoint(name, &route.to),
         Some(ResolvedEndpoint::Colocated { .. })
     ) && balancer::crosses_hosts(lowering, name, &route.to)
 }
 
 fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {
     let name = &caddy.meta.name.value;
-    let reached = lowering.reached(name, &route.to);
+    let reached = lowering.resolve_endpoint(name, &route.to);
     let is_local = matches!(reached, Some(ResolvedEndpoint::Colocated { .. }));
     let (servers, count) = match reached {
         Some(ResolvedEndpoint::Colocated { group, port }) => {
@@ -427,7 +436,7 @@ fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {
             let count = by_host
                 .into_values()
                 .min()
-                .filter(|_| !lowering.site.does(PlatformService::Edge));
+                .filter(|_| !lowering.site.platform_provides(PlatformService::Edge));
             (
                 Symbol::EachBeside(group.clone(), port.clone()).token(),
                 count.unwrap_or(1),
@@ -450,7 +459,8 @@ fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {
         is_behind_nginx && local_readiness(lowering, name, &route.to).is_some();
     // Only a closed connection tells the edge to try another host, and a second failure here would be a response.
     let edge_retries = is_behind_nginx && is_local && lowering.members(name).len() > 1;
-    let can_retry = count > 1 && is_since(&lowering.image(&caddy.meta), &RETRIES_BODIES_SINCE);
+    let can_retry =
+        count > 1 && is_at_least_version(&lowering.image(&caddy.meta), &RETRIES_BODIES_SINCE);
     let unsent = if is_checked_through && count > 1 {
         // The edge's check, which has no X-Forwarded-For, has to fail.
         r#"{err.status_code} == 503 && ({header.X-Readiness-Check} != "1" || {header.X-Forwarded-For} != "")"#
@@ -478,9 +488,9 @@ fn handler(caddy: &Caddy, route: &Route, lowering: &Lowering<'_>) -> Handler {
         paths: String::new(),
         servers,
         health: health.unwrap_or_default().to_owned(),
-        timeout: time(caddy.idle_timeout(route).value),
+        timeout: format_duration(caddy.idle_timeout(route).value),
         streaming: route.streaming,
-        sticky: balancer::sticky(caddy.routes()).contains(&route.to),
+        sticky: balancer::sticky_endpoints(caddy.routes()).contains(&route.to),
         grpc: route.is_grpc(),
     }
 }

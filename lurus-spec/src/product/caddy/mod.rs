@@ -26,7 +26,7 @@ use crate::plan::{
     Access, Details, ExternalClients, Ingress, PlatformService, Procedure, Workload,
 };
 use crate::product::caddy::edge::Redirect;
-use crate::product::common::http::balancer::{self, CHECK_INTERVAL, HEALTHY};
+use crate::product::common::http::balancer::{self, CHECK_INTERVAL, HEALTH_PATH};
 use crate::product::common::http::edge::AccessOptions;
 use crate::product::common::probe;
 use crate::product::nginx::Route;
@@ -108,12 +108,13 @@ pub struct Caddy {
 const HTTP: &str = "http";
 const METRICS: &str = "metrics";
 /// The ports for everyone, if there are domain names. Let's Encrypt asks the first one whether a name is served here.
-const OPEN: [(&str, Port); 2] = [("web", Port::constant(80)), ("https", Port::constant(443))];
+const PUBLIC_PORTS: [(&str, Port); 2] =
+    [("web", Port::constant(80)), ("https", Port::constant(443))];
 
 /// Seconds in which a server has to answer a readiness check.
-const ANSWERS_WITHIN: u64 = 10;
+const READINESS_TIMEOUT_SECS: u64 = 10;
 /// Seconds in which a server has to accept a connection.
-const CONNECTS_WITHIN: u64 = 1;
+const CONNECT_TIMEOUT_SECS: u64 = 1;
 /// Seconds without requests for a server that failed twice.
 const FAIL_DURATION: u64 = 10;
 
@@ -207,7 +208,7 @@ impl Caddy {
         HttpSite {
             name: name.map(|set| set.value.clone()),
             routes: self.routes().map(Route::http_route).collect(),
-            denied: self
+            denied_prefixes: self
                 .denied
                 .iter()
                 .map(|set| set.value.to_string())
@@ -222,35 +223,38 @@ impl Component for Caddy {
     fn declare(&self, site: &component::Site<'_>) -> Declaration {
         let meta = &self.meta;
         let name = &meta.name.value;
-        let own = [
+        let base_ports = [
             (HTTP, self.port_or_default()),
             (METRICS, self.metrics_port_or_default()),
         ]
         .map(|(name, port)| (name.into(), port.value, port.origin));
-        let named = self.domains.first();
-        let open = named
-            .into_iter()
-            .flat_map(|named| OPEN.map(|(name, port)| (name.into(), port, named.origin.clone())));
-        let ports: Vec<_> = own.into_iter().chain(open).collect();
+        let first_domain = self.domains.first();
+        let open = first_domain.into_iter().flat_map(|first_domain| {
+            PUBLIC_PORTS.map(|(name, port)| (name.into(), port, first_domain.origin.clone()))
+        });
+        let ports: Vec<_> = base_ports.into_iter().chain(open).collect();
         let access = self.access();
         // Let's Encrypt does not publish its addresses, so the port for its challenges stays open to everyone.
-        let https = access.sources().into_iter().map(|from| (OPEN[1].0, from));
-        let openings = [(OPEN[0].0, ExternalClients::Anyone)]
+        let https = access
+            .sources()
+            .into_iter()
+            .map(|from| (PUBLIC_PORTS[1].0, from));
+        let openings = [(PUBLIC_PORTS[0].0, ExternalClients::Anyone)]
             .into_iter()
             .chain(https);
-        let openings = openings.filter(|_| named.is_some());
+        let openings = openings.filter(|_| first_domain.is_some());
         let ingress = openings.map(|(port, from)| Ingress {
             group: name.clone(),
             port: port.into(),
             from,
         });
-        let authority = named.map(|_| OutboundConnection {
+        let authority = first_domain.map(|_| OutboundConnection {
             group: name.clone(),
             to: Whereabouts::everywhere(),
             port: Port::constant(443),
         });
         let instances = Group {
-            ready: Some(probe(METRICS, HEALTHY)),
+            readiness: Some(probe(METRICS, HEALTH_PATH)),
             ..Group::new(
                 name.clone(),
                 place(meta, site, self.instance_memory(), &ports),
@@ -260,13 +264,13 @@ impl Component for Caddy {
             Words::new("one Caddy", "任意一个 Caddy"),
             instances.member_names(),
         );
-        let handed_on = self
+        let forwarded_routes = self
             .routes()
             .map(|route| route.forwarded(self.idle_timeout(route)));
         Declaration {
             image: Some("caddy"),
             endpoints: vec![Endpoint {
-                hands_on: handed_on.collect(),
+                forwarded_routes: forwarded_routes.collect(),
                 ..Endpoint::new(HTTP, "http", name.clone(), HTTP, Reach::Any)
             }],
             needs: balancer::needs(name, self.routes()),
@@ -278,7 +282,7 @@ impl Component for Caddy {
             ingress: ingress.collect(),
             edge_options: EdgeOptions {
                 access,
-                sticky: balancer::sticky(self.routes()),
+                sticky: balancer::sticky_endpoints(self.routes()),
                 ..EdgeOptions::default()
             },
             calls: authority.into_iter().collect(),

@@ -4,7 +4,9 @@ use serde_json::json;
 
 use crate::component::Lowering;
 use crate::plan::{Procedure, runbook};
-use crate::product::caddy::{ANSWERS_WITHIN, CHECK_INTERVAL, CONNECTS_WITHIN, Caddy, METRICS};
+use crate::product::caddy::{
+    CHECK_INTERVAL, CONNECT_TIMEOUT_SECS, Caddy, METRICS, READINESS_TIMEOUT_SECS,
+};
 
 pub(super) fn operations(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let instances = lowering.peers(&caddy.meta.name.value, METRICS);
@@ -18,8 +20,8 @@ pub(super) fn operations(caddy: &Caddy, lowering: &Lowering<'_>) -> Vec<Procedur
         "is_open": !caddy.domains.is_empty(),
         "drain": caddy.drain_or_default().value.to_string(),
         "asked_every": CHECK_INTERVAL,
-        "answers_within": ANSWERS_WITHIN,
-        "gone_after": CHECK_INTERVAL + CONNECTS_WITHIN,
+        "answers_within": READINESS_TIMEOUT_SECS,
+        "gone_after": CHECK_INTERVAL + CONNECT_TIMEOUT_SECS,
     });
     runbook(
         include_str!("runbook.md.hbs"),

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::plan::DeniedPath;
 use crate::plan::ambiguous_paths::{AmbiguousPaths, RejectedRequests};
-use crate::plan::forwarding::{DROPPED, OF_PROXIES};
+use crate::plan::forwarding::{DROPPED_HEADERS, PROXY_HEADERS};
 use crate::product::caddy::Caddy;
 
 /// The request headers that a site block removes.
@@ -23,7 +23,7 @@ impl StrippedHeaders {
         Self {
             never: Vec::new(),
             trusted,
-            others: DROPPED.into_iter().chain(OF_PROXIES).collect(),
+            others: DROPPED_HEADERS.into_iter().chain(PROXY_HEADERS).collect(),
         }
     }
 
@@ -33,26 +33,26 @@ impl StrippedHeaders {
             return Self::behind_edge(String::new());
         }
         Self {
-            never: DROPPED.to_vec(),
+            never: DROPPED_HEADERS.to_vec(),
             trusted: caddy.access_options().networks().join(" "),
-            others: OF_PROXIES.to_vec(),
+            others: PROXY_HEADERS.to_vec(),
         }
     }
 }
 
-pub(super) fn refusals(caddy: &Caddy, denied: &[DeniedPath]) -> Vec<RejectedRequests> {
+pub(super) fn rejected_requests(caddy: &Caddy, denied: &[DeniedPath]) -> Vec<RejectedRequests> {
     let mut spellings = AmbiguousPaths::of(caddy.routes().map(|route| route.path.as_str()));
     for path in denied {
-        spellings.deny(path);
+        spellings.add_denied_path(path);
     }
     let site = caddy.site(None);
     for route in caddy.routes() {
         let path = route.path.as_str();
-        let around = site.route(&path[..path.len() - 1]);
+        let parent_route = site.route(&path[..path.len() - 1]);
         if route.public {
-            spellings.open(path);
-        } else if around.is_none_or(|around| around.to != route.to) {
-            spellings.enter(path);
+            spellings.add_open_route(path);
+        } else if parent_route.is_none_or(|parent_route| parent_route.to != route.to) {
+            spellings.add_nested_service(path);
         }
     }
     spellings.refusals()

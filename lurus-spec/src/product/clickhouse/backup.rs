@@ -25,7 +25,7 @@ pub(super) fn endpoint(clickhouse: &ClickHouse, site: &Site<'_>) -> Option<Endpo
     })
 }
 
-pub(super) fn data(clickhouse: &ClickHouse, site: &Site<'_>) -> Data {
+pub(super) fn backup_data(clickhouse: &ClickHouse, site: &Site<'_>) -> Data {
     let server = EndpointRef::new(&clickhouse.reference(), ADMIN);
     let mut copier = Copier {
         file: "copies.py",
@@ -44,7 +44,7 @@ pub(super) fn data(clickhouse: &ClickHouse, site: &Site<'_>) -> Data {
         ],
     };
     let owned: Vec<&str> = clickhouse
-        .owned()
+        .owned_databases()
         .iter()
         .map(|name| name.as_str())
         .collect();
@@ -53,7 +53,10 @@ pub(super) fn data(clickhouse: &ClickHouse, site: &Site<'_>) -> Data {
             .env
             .push((checked("CLICKHOUSE_OWNED"), owned.join(" ").into()));
     }
-    if site.encryption(&clickhouse.meta.name.value).is_used() {
+    if site
+        .encryption(&clickhouse.meta.name.value)
+        .clients_use_tls()
+    {
         copier
             .env
             .push((checked("CLICKHOUSE_AUTHORITY"), server.ca_file()));

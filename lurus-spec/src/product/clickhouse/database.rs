@@ -12,7 +12,7 @@ literal! {
 }
 
 /// The databases and users of the server and of Lurus.
-const RESERVED: [&str; 8] = [
+const RESERVED_NAMES: [&str; 8] = [
     "admin",
     "default",
     "information_schema",
@@ -29,7 +29,7 @@ const MAX_LENGTH: usize = 24;
 fn check_name(text: &str) -> Result<(), LiteralError> {
     let is_word =
         |word: &str| !word.is_empty() && word.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9'));
-    let why = if RESERVED.contains(&text) {
+    let why = if RESERVED_NAMES.contains(&text) {
         "the server has a database or a user of this name; write another, such as `analytics`"
     } else if !text.starts_with(char::is_alphabetic) || !text.split('_').all(is_word) {
         "write lower-case letters and digits, with `_` between words, as in `request_log`"
@@ -51,7 +51,7 @@ impl ClickHouseDatabase {
     }
 
     /// The prefix of the variables with the owner's password and its digest.
-    pub(super) fn variable(&self) -> String {
+    pub(super) fn variable_prefix(&self) -> String {
         format!("CLICKHOUSE_OWNER_{}", self.as_str().to_ascii_uppercase())
     }
 
@@ -89,7 +89,7 @@ impl ClickHouseOwner {
     }
 
     fn name_at(&self, endpoint: &EndpointRef) -> Value {
-        Value::new(self.database.iter().map(|set| Part::Inside {
+        Value::new(self.database.iter().map(|set| Part::ResourceName {
             endpoint: endpoint.clone(),
             name: set.value.to_string(),
             origin: set.origin.clone(),
@@ -101,7 +101,7 @@ impl ClickHouseOwner {
             endpoint: endpoint.clone(),
             user: set.value.to_string(),
         });
-        Value::new(password).refusing(self.refused.clone())
+        Value::new(password).with_refusals(self.refused.clone())
     }
 
     /// `user:password@address/database`
@@ -125,7 +125,8 @@ impl ClickHouseOwner {
 
     /// The name of the database. The compiler checks that it is described.
     pub fn database(&self) -> Value {
-        self.name_at(&self.native).refusing(self.refused.clone())
+        self.name_at(&self.native)
+            .with_refusals(self.refused.clone())
     }
 
     /// The user to log in as.
@@ -144,10 +145,10 @@ pub(super) fn change_cost(
     before: Option<&str>,
     after: Option<&str>,
 ) -> Option<ChangeCost> {
-    let is_left = option == "database" && before.is_some() && before != after;
-    is_left.then_some(ChangeCost {
+    let is_removed = option == "database" && before.is_some() && before != after;
+    is_removed.then_some(ChangeCost {
         cost: OptionCost::DataDanger,
-        told: Some(
+        warning: Some(
             "a database that is no longer described keeps its tables, but has no owner \
              and no new backups; one with a new name starts empty",
         ),

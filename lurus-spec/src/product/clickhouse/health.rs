@@ -4,16 +4,20 @@ use crate::component::monitoring::RuleGroup;
 use crate::component::{Lowering, Site};
 use crate::literal::Name;
 use crate::plan::{ClientProbe, Symbol, Text, Tls};
-use crate::product::clickhouse::{DATABASE, used};
+use crate::product::clickhouse::{DATABASE, client_ports};
 use crate::product::common::{inline_script, probes};
 
 fn query(name: &Name, lowering: &Lowering<'_>, sql: &str) -> Vec<Text> {
     let state = lowering.site.encryption(name);
     let (host, port) = (
         Symbol::OwnAddress.token(),
-        Symbol::OwnPort(used(state).1.into()).token(),
+        Symbol::OwnPort(client_ports(state).1.into()).token(),
     );
-    let ca = if state.is_used() { Tls::AUTHORITY } else { "" };
+    let ca = if state.clients_use_tls() {
+        Tls::AUTHORITY
+    } else {
+        ""
+    };
     inline_script(include_str!("query.sh"), [host.as_str(), &port, ca, sql])
 }
 
@@ -27,7 +31,7 @@ pub(super) fn probes(name: &Name, lowering: &Lowering<'_>) -> Vec<ClientProbe> {
     // Without a row, it adds no part and no line that nobody has logged.
     let table = format!("{DATABASE}.events");
     let insert = format!("INSERT INTO {table} SELECT * FROM {table} WHERE 0");
-    probes::on_each_host(name, lowering, "an insert", &query(name, lowering, &insert))
+    probes::per_host_probes(name, lowering, "an insert", &query(name, lowering, &insert))
 }
 
 /// Adds the probe's alert, if hosts report their probes.
@@ -38,5 +42,5 @@ pub(super) fn with_alert(group: RuleGroup, site: &Site<'_>) -> RuleGroup {
     let action = "Applications cannot store their logs. `cargo xtask status` prints the error that they get.";
     group
         .procedures(&[("ClickHouseInsertsFail", "inserts-fail")])
-        .alert(probes::failing("ClickHouseInsertsFail", action))
+        .alert(probes::probe_failure_alert("ClickHouseInsertsFail", action))
 }

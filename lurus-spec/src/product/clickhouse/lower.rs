@@ -10,11 +10,11 @@ use crate::localization::Words;
 use crate::model::Encryption;
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, CpuFeatures, Health, Kind, Resources, Stop,
-    Symbol, Text, Tls, Volume, Workload, checked, sorted,
+    Symbol, Text, Tls, Volume, Workload, checked, sorted_unique,
 };
 use crate::product::clickhouse::{
     CLIENT_MEMORY, ClickHouse, ClickHouseDatabase, DATABASE, HTTP, HTTPS, METRICS, NATIVE,
-    NATIVE_TLS, READER, WRITER, used,
+    NATIVE_TLS, READER, WRITER, client_ports,
 };
 use crate::product::common::probe;
 use crate::template;
@@ -88,26 +88,30 @@ const USER: &str = "101:101";
 const VOLUME: &str = "/var/tmp";
 
 /// The first release that is compiled for x86-64-v3.
-const NEEDS_AVX2: [u64; 2] = [26, 6];
+const AVX2_SINCE: [u64; 2] = [26, 6];
 
 const X86_64_V3: CpuFeatures = CpuFeatures {
     flags: &["avx2", "bmi1", "bmi2", "fma"],
-    otherwise: "pin ClickHouse 26.3 in spec/images.toml, unless a later release has already written its data",
+    advice: "pin ClickHouse 26.3 in spec/images.toml, unless a later release has already written its data",
 };
 
 pub(super) fn lower(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Vec<Workload> {
-    let mut server = server(clickhouse, lowering);
-    server.cpu = (server.image.version()[..] >= NEEDS_AVX2[..]).then_some(X86_64_V3);
+    let mut server = server_workload(clickhouse, lowering);
+    server.cpu = (server.image.version()[..] >= AVX2_SINCE[..]).then_some(X86_64_V3);
     server.status = Some(super::health::status(&server.name, lowering));
-    vec![server, schema(clickhouse, lowering)]
+    vec![server, schema_task(clickhouse, lowering)]
 }
 
 /// The access data for programs outside the cluster: the HTTP address, the users, and the columns for a log line and its time.
 pub(super) fn client_access(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Vec<ClientAccess> {
     let meta = &clickhouse.meta;
     let state = lowering.site.encryption(&meta.name.value);
-    let contract =
-        lowering.client_access(meta, "clickhouse", &meta.name.value, &used(state).0.into());
+    let contract = lowering.client_access(
+        meta,
+        "clickhouse",
+        &meta.name.value,
+        &client_ports(state).0.into(),
+    );
     let user = |name, suffix| {
         let password = Symbol::Secret(meta.secret(suffix));
         map([
@@ -123,19 +127,19 @@ pub(super) fn client_access(clickhouse: &ClickHouse, lowering: &Lowering<'_>) ->
             .with("table", format!("{DATABASE}.events"))
             .with("time", "time")
             .with("text", "message")
-            .with_some("tls", state.is_used().then_some(true)),
+            .with_some("tls", state.clients_use_tls().then_some(true)),
         ..contract
     }]
 }
 
-fn server(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
+fn server_workload(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
     let meta = &clickhouse.meta;
     let name = &meta.name.value;
     let state = lowering.site.encryption(name);
-    let (http, _) = used(state);
-    let owned = clickhouse.owned();
+    let (http, _) = client_ports(state);
+    let owned_databases = clickhouse.owned_databases();
     let ports = [NATIVE, NATIVE_TLS, HTTP, HTTPS].into_iter();
-    let networks = sorted(ports.flat_map(|port| lowering.sources(name, port)));
+    let networks = sorted_unique(ports.flat_map(|port| lowering.sources(name, port)));
     let networks: Vec<String> = networks.iter().map(ToString::to_string).collect();
     let config = template::render(
         "config.xml",
@@ -143,20 +147,27 @@ fn server(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
         &configuration(
             clickhouse.memory_limit(&lowering.site),
             state,
-            clickhouse.flushes(&lowering.site),
+            clickhouse.syncs_inserts(&lowering.site),
         ),
     );
     let users = template::render(
         "users.xml",
         include_str!("users.xml.hbs"),
-        &users(clickhouse.memory_limit(&lowering.site), &networks, &owned),
+        &users(
+            clickhouse.memory_limit(&lowering.site),
+            &networks,
+            &owned_databases,
+        ),
     );
-    let owners = owned.iter().map(|database| database.variable()).collect();
+    let owners = owned_databases
+        .iter()
+        .map(|database| database.variable_prefix())
+        .collect();
     let start = template::render("start.sh", include_str!("start.sh.hbs"), &Start { owners });
     let (address, port) = (Symbol::OwnAddress, Symbol::OwnPort(http.into()));
     let ping = format!("{http}://{address}:{port}/ping");
     // The `wget` of the image has no option for an authority. It asks its own server, and sends no secret.
-    let unverified = state.is_used().then_some("--no-check-certificate");
+    let unverified = state.clients_use_tls().then_some("--no-check-certificate");
     let wget = ["wget", "-q", "-O", "/dev/null", "-T", "3"].into_iter();
     let disk = clickhouse.disk_or_default().value;
     let secret = |variable: &str, suffix: &str| {
@@ -168,8 +179,8 @@ fn server(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
         secret("CLICKHOUSE_WRITER_PASSWORD", "writer-password"),
         secret("CLICKHOUSE_READER_PASSWORD", "reader-password"),
     ]);
-    env.extend(owned.iter().map(|database| {
-        let variable = format!("{}_PASSWORD", database.variable());
+    env.extend(owned_databases.iter().map(|database| {
+        let variable = format!("{}_PASSWORD", database.variable_prefix());
         secret(&variable, &database.secret_suffix())
     }));
     Workload {
@@ -195,7 +206,7 @@ fn server(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
             wget.chain(unverified).chain([ping.as_str()]),
             Duration::secs(60),
         )),
-        live: Some(probe(http, "/ping")),
+        liveness: Some(probe(http, "/ping")),
         stop: Stop {
             signal: None,
             grace: Duration::secs(60),
@@ -223,7 +234,7 @@ fn server(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
 }
 
 /// A share of the memory limit.
-fn share(memory: Size, percent: u64) -> u64 {
+fn memory_share(memory: Size, percent: u64) -> u64 {
     memory.bytes() / 100 * percent
 }
 
@@ -240,13 +251,17 @@ pub(super) fn configuration(memory: Size, state: Encryption, flushes: bool) -> C
         key: Tls::KEY,
         metrics_port: Symbol::OwnPort(METRICS.into()).token(),
         path: format!("{VOLUME}/clickhouse"),
-        server_memory: share(memory, 80),
-        mark_cache: share(memory, 10),
+        server_memory: memory_share(memory, 80),
+        mark_cache: memory_share(memory, 10),
         flushes,
     }
 }
 
-pub(super) fn users(memory: Size, networks: &[String], owned: &[&ClickHouseDatabase]) -> Users {
+pub(super) fn users(
+    memory: Size,
+    networks: &[String],
+    owned_databases: &[&ClickHouseDatabase],
+) -> Users {
     let user = |name: &str, variable: &str, profile, rights| User {
         name: name.to_owned(),
         variable: format!("{variable}_DIGEST"),
@@ -265,7 +280,7 @@ pub(super) fn users(memory: Size, networks: &[String], owned: &[&ClickHouseDatab
         ),
         user(READER, "CLICKHOUSE_READER", READER, on_logs("SELECT")),
     ];
-    for database in owned {
+    for database in owned_databases {
         let rights = vec![
             format!("ALL ON `{database}`.*"),
             "CREATE TEMPORARY TABLE ON *.*".to_owned(),
@@ -275,27 +290,35 @@ pub(super) fn users(memory: Size, networks: &[String], owned: &[&ClickHouseDatab
         ];
         users.push(user(
             database.as_str(),
-            &database.variable(),
+            &database.variable_prefix(),
             "default",
             rights,
         ));
     }
     Users {
-        query_memory: share(memory, 40),
-        spill: share(memory, 20),
+        query_memory: memory_share(memory, 40),
+        spill: memory_share(memory, 20),
         users,
     }
 }
 
-fn schema(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
+fn schema_task(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
     let meta = &clickhouse.meta;
     let server = &meta.name.value;
     let state = lowering.site.encryption(server);
     let schema = Schema {
-        address: Symbol::Beside(server.clone(), used(state).1.into()).token(),
-        authority: if state.is_used() { Tls::AUTHORITY } else { "" },
+        address: Symbol::Beside(server.clone(), client_ports(state).1.into()).token(),
+        authority: if state.clients_use_tls() {
+            Tls::AUTHORITY
+        } else {
+            ""
+        },
         database: DATABASE,
-        owned: clickhouse.owned().iter().map(ToString::to_string).collect(),
+        owned: clickhouse
+            .owned_databases()
+            .iter()
+            .map(ToString::to_string)
+            .collect(),
         days: clickhouse.retention_days(),
     };
     let schema = template::render("schema.sh", include_str!("schema.sh.hbs"), &schema);
@@ -321,7 +344,7 @@ fn schema(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload {
         scratch: vec![checked("/var/lib/clickhouse"), checked("/tmp")],
         ..lowering.workload(
             meta,
-            &clickhouse.task(),
+            &clickhouse.schema_task_name(),
             Words::new(
                 "creates the log table, and may be run again",
                 "创建日志表，可重复运行",

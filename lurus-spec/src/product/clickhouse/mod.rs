@@ -28,9 +28,11 @@ use crate::guarantees::Kind;
 use crate::literal::{Duration, Input, Name, Port, Size};
 use crate::localization::Words;
 use crate::model::{ChangeCosts, Described, Encryption, Inventory, Meta, Setting, Upgrade};
-use crate::plan::{ClientAccess, Details, EncryptionState, Procedure, Rotation, Workload, sorted};
+use crate::plan::{
+    ClientAccess, Details, EncryptionState, Procedure, Rotation, Workload, sorted_unique,
+};
 use crate::product::common::sizing::{HostShare, MinHostSize};
-use crate::product::common::{connected_to, no_downgrade, probe};
+use crate::product::common::{client_listing_commands, no_downgrade, probe};
 use crate::report::Origin;
 
 pub(crate) use check::RULES;
@@ -108,8 +110,8 @@ const CLIENT_MEMORY: Size = Size::mib(512);
 const DAY: u64 = 24 * 60 * 60;
 
 /// The ports that clients use: that of HTTP, and that of the native protocol.
-fn used(state: Encryption) -> (&'static str, &'static str) {
-    match state.is_used() {
+fn client_ports(state: Encryption) -> (&'static str, &'static str) {
+    match state.clients_use_tls() {
         true => (HTTPS, NATIVE_TLS),
         false => (HTTP, NATIVE),
     }
@@ -182,9 +184,12 @@ fn http_scheme(endpoint: &EndpointRef) -> Value {
 
 impl ClickHouse {
     /// Whether rows are on disk before their insert is acknowledged.
-    fn flushes(&self, site: &Site<'_>) -> bool {
+    fn syncs_inserts(&self, site: &Site<'_>) -> bool {
         let set = self.fsync.as_ref();
-        set.map_or_else(|| !site.described.may_lose(&self.meta), |set| set.value)
+        set.map_or_else(
+            || !site.description.may_lose_data(&self.meta),
+            |set| set.value,
+        )
     }
 
     fn retention_days(&self) -> u64 {
@@ -192,11 +197,11 @@ impl ClickHouse {
     }
 
     /// The databases of applications, sorted, each once.
-    fn owned(&self) -> Vec<&ClickHouseDatabase> {
-        sorted(self.databases.iter().map(|set| &set.value))
+    fn owned_databases(&self) -> Vec<&ClickHouseDatabase> {
+        sorted_unique(self.databases.iter().map(|set| &set.value))
     }
 
-    fn task(&self) -> Name {
+    fn schema_task_name(&self) -> Name {
         self.meta.derive("schema")
     }
 }
@@ -252,7 +257,7 @@ impl Component for ClickHouse {
             .is_served()
             .then(|| vec![HTTPS.into(), NATIVE_TLS.into()]);
         let server = Group {
-            ready: Some(probe(used(state).0, "/ping")),
+            readiness: Some(probe(client_ports(state).0, "/ping")),
             tls_ports: secure.unwrap_or_default(),
             twin_ports: match state.is_served() && state.allows_plain() {
                 true => vec![
@@ -271,13 +276,13 @@ impl Component for ClickHouse {
             Words::new("the ClickHouse server", "ClickHouse 服务器"),
             server.member_names(),
         );
-        let mut runs = place_task(meta, site, &self.task());
+        let mut runs = place_task(meta, site, &self.schema_task_name());
         for run in &mut runs {
             run.memory = CLIENT_MEMORY;
         }
         let task = Group {
             task: true,
-            ..Group::new(self.task(), runs)
+            ..Group::new(self.schema_task_name(), runs)
         };
         // Each endpoint has the name of its user.
         let endpoint = |user: &'static str, suffix| Endpoint {
@@ -288,16 +293,16 @@ impl Component for ClickHouse {
             ..Endpoint::new(user, "clickhouse", name.clone(), NATIVE, Reach::Any)
                 .with_tls_port(state, NATIVE_TLS)
         };
-        let owned = self.owned();
+        let owned = self.owned_databases();
         let writer = Endpoint {
             logins: owned.iter().map(|database| database.login(meta)).collect(),
-            inside: owned.iter().map(ToString::to_string).collect(),
+            resource_names: owned.iter().map(ToString::to_string).collect(),
             ..endpoint(WRITER, "writer-password")
         };
         let http = Endpoint {
             login: writer.login.clone(),
             logins: writer.logins.clone(),
-            inside: writer.inside.clone(),
+            resource_names: writer.resource_names.clone(),
             ..Endpoint::new(HTTP, "http", name.clone(), HTTP, Reach::Any)
                 .with_tls_port(state, HTTPS)
         };
@@ -319,7 +324,7 @@ impl Component for ClickHouse {
                 .chain([http])
                 .collect(),
             needs: vec![Need {
-                group: self.task(),
+                group: self.schema_task_name(),
                 endpoint: EndpointRef::new(&self.reference(), WRITER),
                 origin: meta.name.origin.clone(),
             }],
@@ -353,12 +358,12 @@ impl Component for ClickHouse {
     }
 
     fn changed_defaults(&self, cluster: &Cluster) -> Vec<ChangedDefault> {
-        Vec::from_iter((!cluster.may_lose(&self.meta)).then_some(ChangedDefault {
+        Vec::from_iter((!cluster.may_lose_data(&self.meta)).then_some(ChangedDefault {
             option: "fsync",
             since: "0.8.0",
             before: "false",
             after: "true",
-            keep: Cow::Borrowed(".fsync(false)"),
+            keep_call: Cow::Borrowed(".fsync(false)"),
             effect: "rows are then flushed to disk before their insert is acknowledged, so small inserts are slower",
             needs_consent: false,
         }))
@@ -368,12 +373,12 @@ impl Component for ClickHouse {
         Speaks::Tls
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
+    fn encryption_steps(&self, lowering: &Lowering<'_>) -> EncryptionState {
         // The members of this plan do not have these ports any more.
         let ports = [self.http_port_or_default(), self.native_port_or_default()];
         let servers = lowering.members(&self.meta.name.value);
         EncryptionState {
-            plaintext_clients: connected_to(servers, &ports.map(|port| port.value)),
+            plaintext_clients: client_listing_commands(servers, &ports.map(|port| port.value)),
             ..EncryptionState::default()
         }
     }
@@ -383,7 +388,7 @@ impl Component for ClickHouse {
     }
 
     fn data(&self, site: &Site<'_>) -> Option<Data> {
-        Some(backup::data(self, site))
+        Some(backup::backup_data(self, site))
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -391,11 +396,11 @@ impl Component for ClickHouse {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
-        let mut writer = details.about(&self.meta.name.value, Kind::Durability);
+        let mut writer = details.fact_writer(&self.meta.name.value, Kind::Durability);
         let retention = self.retention_or_default().value;
         writer.ensures(&format!("retention >= {retention}"));
         writer.ensures(&format!("size limit >= {}", self.disk_or_default().value));
-        if self.flushes(&lowering.site) {
+        if self.syncs_inserts(&lowering.site) {
             writer.ensures("fsync after <= 0ms");
         }
         details

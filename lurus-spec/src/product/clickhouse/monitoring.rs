@@ -19,7 +19,7 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
     let delayed = "ClickHouseMetrics_DelayedInserts{$job,instance=\"a\"}";
     let rejected = "ClickHouseProfileEvents_RejectedInserts{$job,instance=\"a\"}";
     let failed = "ClickHouseProfileEvents_FailedQuery{$job,instance=\"a\"}";
-    let asked = "ClickHouseProfileEvents_Query{$job,instance=\"a\"}";
+    let queries_series = "ClickHouseProfileEvents_Query{$job,instance=\"a\"}";
     RuleGroup::of(name).procedures(&[("ClickHouseInsertsRejected", "too-many-parts"), ("ClickHouseInsertsDelayed", "too-many-parts"), ("ClickHouseQueriesFailing", "queries-fail"), ("ClickHouseDown", "server-lost")])
         .record(
             "job:clickhouse_inserted_rows:rate5m",
@@ -74,8 +74,8 @@ pub(super) fn rules(name: &Name) -> RuleGroup {
                 "more than 10 % of ClickHouse queries fail",
                 "`SELECT query, exception FROM system.query_log WHERE type > 2 ORDER BY event_time DESC LIMIT 10` lists them.",
             )
-            .fires(&[(failed, "0+30x60"), (asked, "0+100x60")], &labels)
-            .silent(&[(failed, "0+1x60"), (asked, "0+100x60")]),
+            .fires(&[(failed, "0+30x60"), (queries_series, "0+100x60")], &labels)
+            .silent(&[(failed, "0+1x60"), (queries_series, "0+100x60")]),
         )
 }
 

@@ -12,7 +12,7 @@ use crate::product::clickhouse::lower::{Schema, configuration, users};
 use crate::product::service::Service;
 use crate::template::check_against;
 
-fn with(clickhouse: ClickHouse) -> Cluster {
+fn cluster_with(clickhouse: ClickHouse) -> Cluster {
     let mut cluster = cluster();
     cluster.add(clickhouse);
     cluster
@@ -39,7 +39,7 @@ fn the_templates_read_what_they_are_given() {
 #[test]
 fn the_task_keeps_lines_for_the_retention() {
     let script = file(
-        &with(logs().retention("7d")),
+        &cluster_with(logs().retention("7d")),
         "local/config/logs-schema/clickhouse/schema.sh",
     );
     assert!(script.contains("MODIFY TTL time + INTERVAL 7 DAY"));
@@ -48,7 +48,7 @@ fn the_task_keeps_lines_for_the_retention() {
 
 #[test]
 fn a_connection_string_names_the_user_by_reference() {
-    let cluster = with(logs());
+    let cluster = cluster_with(logs());
     let secrets = plan(&cluster, "local").secrets;
     let names: Vec<&str> = secrets.iter().map(|secret| secret.name.as_str()).collect();
     let expected = ["admin", "reader", "writer"].map(|user| format!("logs-{user}-password"));
@@ -88,7 +88,7 @@ fn the_runbook_says_whether_a_lost_volume_comes_back() {
         let plan = plan(&cluster, "hosts");
         let mut procedures = plan.operations[&checked::<Name>("logs")].iter();
         let failure = procedures.find(|procedure| procedure.kind == ProcedureKind::Failure);
-        let explains = &failure.expect("a server can be lost").explains;
+        let explains = &failure.expect("a server can be lost").explanation;
         explains.of(Language::English).to_owned()
     };
     assert!(says(false).ends_with("If the volume is lost, all lines are lost."));
@@ -113,12 +113,14 @@ fn clients_write_only_after_a_copy_is_restored() {
     let mut procedures = plan.operations[&checked::<Name>("backups")].iter();
     let back = procedures.find(|procedure| procedure.id == "data-lost-logs");
     let steps = back.expect("the logs come back").steps.iter();
-    let acts = steps.flat_map(|step| &step.actions).map(|(member, act)| {
-        let (workload, _) = plan.member(member).expect("a member of the plan");
-        let act = format!("{act:?}");
-        let kind = act.split('(').next().unwrap_or_default();
-        format!("{kind} {}", workload.component)
-    });
+    let actions = steps
+        .flat_map(|step| &step.actions)
+        .map(|(member, action)| {
+            let (workload, _) = plan.member(member).expect("a member of the plan");
+            let action = format!("{action:?}");
+            let kind = action.split('(').next().unwrap_or_default();
+            format!("{kind} {}", workload.component)
+        });
     let expected = [
         "Run backups",
         "Pause report",
@@ -133,7 +135,7 @@ fn clients_write_only_after_a_copy_is_restored() {
         "Start shop",
         "Repeat backups",
     ];
-    assert_eq!(acts.collect::<Vec<_>>(), expected);
+    assert_eq!(actions.collect::<Vec<_>>(), expected);
 }
 
 #[test]
@@ -145,14 +147,14 @@ fn one_server_is_an_exception_that_its_author_declares() {
     excepted.add(logs());
     assert_eq!(codes(&excepted), [""; 0]);
     assert_eq!(
-        codes(&with(ClickHouse::new("logs").on(NODES))),
+        codes(&cluster_with(ClickHouse::new("logs").on(NODES))),
         ["error L0221"]
     );
 }
 
 #[test]
 fn logs_are_kept_for_whole_days() {
-    let with_retention = |retention: &str| codes(&with(logs().retention(retention)));
+    let with_retention = |retention: &str| codes(&cluster_with(logs().retention(retention)));
     assert_eq!(with_retention("1d"), [""; 0]);
     assert_eq!(with_retention("23h"), ["error L0610"]);
     assert_eq!(with_retention("25h"), ["error L0610"]);
@@ -161,7 +163,7 @@ fn logs_are_kept_for_whole_days() {
 #[test]
 fn clients_move_to_tls_while_both_kinds_of_ports_are_open() {
     let found = Encryption::ALL.map(|state| {
-        let mut cluster = with(logs()).encryption(state);
+        let mut cluster = cluster_with(logs()).encryption(state);
         let dsn = logs().reference().dsn();
         let web = Service::new("web", ImageRef::new("app"))
             .on([NODES[0]])
@@ -179,7 +181,7 @@ fn clients_move_to_tls_while_both_kinds_of_ports_are_open() {
             told.contains("authority: /etc/cluster-tls/ca.crt"),
             task.contains("--secure") && task.contains("logs-1:9440"),
         ];
-        assert_eq!(dials, [state.is_used(); 3], "{state}: {told}");
+        assert_eq!(dials, [state.clients_use_tls(); 3], "{state}: {told}");
         let open = ["<tcp_port>", "<tcp_port_secure>"].map(|port| config.contains(port));
         let flows = plan(&cluster, "hosts").flows;
         let may = |port: &str| {
@@ -200,7 +202,7 @@ fn clients_move_to_tls_while_both_kinds_of_ports_are_open() {
 fn an_owner_reaches_its_database_over_http() {
     let owner = logs().reference().owner("request_log");
     let web = Service::new("web", ImageRef::new("app")).on([NODES[1]]);
-    let mut cluster = with(logs().database("request_log"));
+    let mut cluster = cluster_with(logs().database("request_log"));
     let web = cluster.add(web.env("LOGS", owner.http_dsn()));
     cluster.connection_files(&web);
     let users = file(&cluster, "hosts/node-1/config/logs-1/clickhouse/users.xml");
@@ -238,7 +240,7 @@ fn a_database_has_a_plain_name_of_its_own() {
         &"a".repeat(25),
     ] {
         assert_eq!(
-            codes(&with(logs().database(name))),
+            codes(&cluster_with(logs().database(name))),
             ["error L0102"],
             "{name}"
         );

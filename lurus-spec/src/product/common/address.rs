@@ -28,25 +28,27 @@ impl<'v> InternalDestination<'v> {
         if address == "localhost" || ip.is_some_and(|ip| ip.is_loopback()) {
             return Some(Self::Loopback);
         }
-        let is_there = |host: &&Host| match ip {
+        let has_address = |host: &&Host| match ip {
             None => host.name.as_str() == address,
             Some(ip) => {
                 let public = host.public_addresses();
-                host.addresses.iter().any(|own| own.ip.addr() == ip)
-                    || public.iter().any(|own| own.ip == ip)
+                host.addresses
+                    .iter()
+                    .any(|candidate| candidate.ip.addr() == ip)
+                    || public.iter().any(|candidate| candidate.ip == ip)
             }
         };
-        if let Some(host) = inventory.hosts().iter().find(is_there) {
+        if let Some(host) = inventory.hosts().iter().find(has_address) {
             let mut used = view.members().map(|(_, _, member)| member.host);
             if let Some(host) = used.find(|used| used.name() == host.name.as_str()) {
                 return Some(Self::Host(host));
             }
         }
         for (component, declaration) in &view.declared {
-            let mut floating = declaration.floating.iter();
+            let mut floating = declaration.floating_addresses.iter();
             let mut served = declaration.edge.iter().flat_map(|edge| &edge.names);
-            if floating.any(|own| Some(own.ip.addr()) == ip)
-                || served.any(|own| own.name.as_str() == address)
+            if floating.any(|candidate| Some(candidate.ip.addr()) == ip)
+                || served.any(|candidate| candidate.name.as_str() == address)
             {
                 return Some(Self::Component(name_of(*component)));
             }

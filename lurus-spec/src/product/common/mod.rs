@@ -50,7 +50,7 @@ pub(super) fn quorum_recovery() -> String {
 }
 
 /// For the template of that procedure: the `name` of each member, and those of the `others`.
-pub(super) fn each_with_others(members: &[Member]) -> Vec<serde_json::Value> {
+pub(super) fn members_with_peers(members: &[Member]) -> Vec<serde_json::Value> {
     let names = || members.iter().map(|member| &member.name);
     let each = names().map(|name| {
         let others = Vec::from_iter(names().filter(|other| *other != name));
@@ -60,7 +60,7 @@ pub(super) fn each_with_others(members: &[Member]) -> Vec<serde_json::Value> {
 }
 
 /// Asks each member who is connected to these of its ports, for programs that serve TLS at others.
-pub(super) fn connected_to(members: &[Member], ports: &[Port]) -> Vec<MemberCommand> {
+pub(super) fn client_listing_commands(members: &[Member], ports: &[Port]) -> Vec<MemberCommand> {
     let ask = |member: &Member| {
         let script = ["sh", "-c", include_str!("connected.sh"), "connected.sh"].map(str::to_owned);
         MemberCommand::new(
@@ -75,8 +75,8 @@ pub(super) fn connected_to(members: &[Member], ports: &[Port]) -> Vec<MemberComm
 pub(super) const fn no_downgrade(image: &'static str) -> Upgrade {
     Upgrade {
         image,
-        mark: "",
-        step: VersionStep::NeverBack,
+        version_prefix: "",
+        max_step: VersionStep::NoDowngrade,
         instead: "an earlier release does not read the data of a later one: keep the newer image, or restore a backup into empty volumes",
     }
 }

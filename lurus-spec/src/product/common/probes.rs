@@ -11,7 +11,7 @@ use crate::literal::{Duration, Name};
 use crate::plan::{ClientProbe, Text};
 
 /// Runs a command in one member of a component on each of its hosts. A second one would repeat the host's series.
-pub(in crate::product) fn on_each_host(
+pub(in crate::product) fn per_host_probes(
     component: &Name,
     lowering: &Lowering<'_>,
     what: &str,
@@ -33,10 +33,10 @@ pub(in crate::product) fn on_each_host(
 }
 
 /// Fires if a probe fails on every host that runs it. What fails on only one host has an alert of its own.
-pub(in crate::product) fn failing(name: &'static str, action: &str) -> Alert {
+pub(in crate::product) fn probe_failure_alert(name: &'static str, action: &str) -> Alert {
     let series = ClientProbe::SERIES;
-    let of = |host| format!("{series}{{component=\"$name\",probe=\"p\",host=\"{host}\"}}");
-    let (one, other) = (of("h"), of("i"));
+    let host_series = |host| format!("{series}{{component=\"$name\",probe=\"p\",host=\"{host}\"}}");
+    let (one, other) = (host_series("h"), host_series("i"));
     // Longer than the alerts about causes take, which inhibit this one.
     let hold = Duration::secs(150);
     let expression = format!("max by (component, probe) ({series}{{component=\"$name\"}}) == 0");

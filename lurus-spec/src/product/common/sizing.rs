@@ -20,12 +20,12 @@ fn check(text: &str) -> Result<(), LiteralError> {
 
 fn parse(text: &str) -> Option<(u64, Size)> {
     let (percent, rest) = text.split_once('%')?;
-    let aside = match rest {
+    let reserved = match rest {
         "" => Size::of_bytes(0),
         _ => rest.strip_prefix(" above ")?.parse().ok()?,
     };
     let percent = percent.parse().ok()?;
-    (1..=100).contains(&percent).then_some((percent, aside))
+    (1..=100).contains(&percent).then_some((percent, reserved))
 }
 
 impl HostShare {
@@ -34,9 +34,9 @@ impl HostShare {
     }
 
     /// This share of a size, rounded down to a multiple of `step`, and at least one of those.
-    pub(in crate::product) fn of(&self, whole: Size, step: Size) -> Size {
-        let (percent, aside) = parse(self.as_str()).expect("a share was parsed");
-        let share = u128::from(whole.saturating_sub(aside).bytes()) * u128::from(percent) / 100;
+    pub(in crate::product) fn apply_to(&self, whole: Size, step: Size) -> Size {
+        let (percent, reserved) = parse(self.as_str()).expect("a share was parsed");
+        let share = u128::from(whole.saturating_sub(reserved).bytes()) * u128::from(percent) / 100;
         let steps = u64::try_from(share / u128::from(step.bytes())).unwrap_or(u64::MAX);
         step.saturating_mul(steps.max(1))
     }
@@ -56,12 +56,14 @@ pub(in crate::product) struct MinHostSize<'a> {
 impl<'a> MinHostSize<'a> {
     /// `None` if the component has no host of this site, which a rule reports.
     pub(in crate::product) fn of(meta: &Meta, site: &Site<'a>) -> Option<Self> {
-        let held = site.described.pinned.get(&meta.name.value);
+        let pinned_hosts = site.description.pinned_members.get(&meta.name.value);
         let hosts = || {
-            let held = held.into_iter().flat_map(|members| members.values());
+            let pinned_hosts = pinned_hosts
+                .into_iter()
+                .flat_map(|members| members.values());
             meta.hosts()
                 .iter()
-                .chain(held)
+                .chain(pinned_hosts)
                 .filter_map(|host| site.host(*host))
         };
         Some(Self {
@@ -79,14 +81,14 @@ impl<'a> MinHostSize<'a> {
     pub(in crate::product) fn memory(&self, share: &HostShare) -> (Size, String) {
         let Host { name, memory, .. } = self.memory;
         let why = format!("{share} of the {memory} of {name}, the host with the least memory");
-        (share.of(*memory, Size::mib(256)), why)
+        (share.apply_to(*memory, Size::mib(256)), why)
     }
 
     /// The same for the disk.
     pub(in crate::product) fn disk(&self, share: &HostShare) -> (Size, String) {
         let Host { name, disk, .. } = self.disk;
         let why = format!("{share} of the {disk} of {name}, the host with the smallest disk");
-        (share.of(*disk, Size::gib(1)), why)
+        (share.apply_to(*disk, Size::gib(1)), why)
     }
 }
 
@@ -96,14 +98,16 @@ mod tests {
 
     #[test]
     fn a_share_is_rounded_down_and_never_nothing() {
-        let of = |share: &str, whole: &str| {
+        let share_of = |share: &str, whole: &str| {
             let share: HostShare = share.parse().unwrap();
-            share.of(whole.parse().unwrap(), Size::mib(256)).to_string()
+            share
+                .apply_to(whole.parse().unwrap(), Size::mib(256))
+                .to_string()
         };
-        assert_eq!(of("50% above 4GiB", "8GiB"), "2GiB");
-        assert_eq!(of("50% above 4GiB", "128GiB"), "62GiB");
-        assert_eq!(of("33%", "16GiB"), "5376MiB");
-        assert_eq!(of("50% above 4GiB", "2GiB"), "256MiB");
+        assert_eq!(share_of("50% above 4GiB", "8GiB"), "2GiB");
+        assert_eq!(share_of("50% above 4GiB", "128GiB"), "62GiB");
+        assert_eq!(share_of("33%", "16GiB"), "5376MiB");
+        assert_eq!(share_of("50% above 4GiB", "2GiB"), "256MiB");
         for bad in ["0.5", "0%", "101%", "50 %", "50% of 4GiB", "50% above", "%"] {
             assert!(bad.parse::<HostShare>().is_err(), "{bad}");
         }

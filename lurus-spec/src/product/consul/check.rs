@@ -2,17 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::{Check, Rule, View, name_of, ticked};
+use crate::component::{Check, Rule, View, backticked, name_of};
 use crate::literal::Name;
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::HostRef;
 use crate::product::consul::Consul;
 use crate::report::Report;
 
 /// The rules of this product, by code.
-pub(crate) const RULES: &[Rule] = &[REGISTERED];
+pub(crate) const RULES: &[Rule] = &[AGENT_COVERAGE];
 
-const REGISTERED: Rule = Rule {
+const AGENT_COVERAGE: Rule = Rule {
     code: "L0210",
     ensures: "Ensure every instance is on a host with a Consul agent, which registers it.",
     explain: r"Consul knows only the instances that its agents register. An agent registers and checks the instances on its own host, so when a
@@ -21,10 +21,10 @@ Clients that ask Consul for such a service get other instances, or none.
 
 List such hosts in Consul's `.agents([…])`. A host with a server already has an agent.",
     source: "Consul 1.17, architecture: agents; anti-entropy: the agent's own services are authoritative",
-    check: Check::Described(registered),
+    check: Check::Described(check_agent_coverage),
 };
 
-fn registered(view: &View<'_>, report: &mut Report) {
+fn check_agent_coverage(view: &View<'_>, report: &mut Report) {
     for (consul, declaration) in view.all::<Consul>() {
         let name = &consul.meta.name.value;
         let agents: BTreeSet<HostRef> = declaration
@@ -34,7 +34,9 @@ fn registered(view: &View<'_>, report: &mut Report) {
             .collect();
         let mut unknown: BTreeMap<HostRef, BTreeSet<&Name>> = BTreeMap::new();
         for (component, group, member) in view.members() {
-            if name_of(component) != name && group.ready.is_some() && !agents.contains(&member.host)
+            if name_of(component) != name
+                && group.readiness.is_some()
+                && !agents.contains(&member.host)
             {
                 unknown.entry(member.host).or_default().insert(&member.name);
             }
@@ -47,10 +49,10 @@ fn registered(view: &View<'_>, report: &mut Report) {
             .agents
             .first()
             .map(|agent| &agent.origin)
-            .or(consul.meta.on.as_ref().map(|on| &on.origin))
+            .or(consul.meta.on.as_ref().map(|placement| &placement.origin))
             .unwrap_or(&consul.meta.name.origin);
-        let finding = REGISTERED
-            .error(format!("`{name}` has no agent on {}", listed(hosts())))
+        let finding = AGENT_COVERAGE
+            .error(format!("`{name}` has no agent on {}", format_list(hosts())))
             .primary(
                 place.clone(),
                 "these hosts have neither a server nor an agent",
@@ -61,7 +63,7 @@ fn registered(view: &View<'_>, report: &mut Report) {
             .fold(finding, |finding, (host, members)| {
                 finding.note(format!(
                     "not registered: {} on {}",
-                    ticked(members),
+                    backticked(members),
                     host.name()
                 ))
             });

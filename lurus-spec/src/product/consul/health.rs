@@ -12,7 +12,7 @@ pub(super) fn status() -> Vec<Text> {
 
 pub(super) fn probes(name: &Name, lowering: &Lowering<'_>) -> Vec<ClientProbe> {
     let read = inline_script(include_str!("probe.sh"), Vec::<Text>::new());
-    probes::on_each_host(name, lowering, "a consistent read", &read)
+    probes::per_host_probes(name, lowering, "a consistent read", &read)
 }
 
 /// Adds the probe's alert, if hosts report their probes.
@@ -23,5 +23,5 @@ pub(super) fn with_alert(group: RuleGroup, site: &Site<'_>) -> RuleGroup {
     let action = "The servers have probably lost their quorum, so the catalogue is out of date. `cargo xtask status` prints the error.";
     group
         .procedures(&[("ConsulReadsFail", "reads-fail")])
-        .alert(probes::failing("ConsulReadsFail", action))
+        .alert(probes::probe_failure_alert("ConsulReadsFail", action))
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::component::{Lowering, Reach, is_since};
+use crate::component::{Lowering, Reach, is_at_least_version};
 use crate::literal::{AbsPath, Duration, HostName, Name, Size};
 use crate::localization::Words;
 use crate::model::Encryption;
@@ -11,7 +11,7 @@ use crate::plan::{
     Resources, Steps, Stop, Symbol, Tls, Volume, Workload, checked,
 };
 use crate::product::consul::{
-    AGENT_MEMORY, Consul, GOSSIP, HTTP, MEMORY, api, health, membership, operations,
+    AGENT_MEMORY, Consul, GOSSIP, HTTP, MEMORY, api_port, health, membership, operations,
 };
 use crate::yaml::{Node, map, seq};
 
@@ -22,7 +22,7 @@ const USER: &str = "100:1000";
 const CHECK_INTERVAL: &str = "10s";
 
 /// Time in which an instance has to answer a check.
-const ANSWER_WITHIN: &str = "3s";
+const CHECK_TIMEOUT: &str = "3s";
 
 /// Whether an agent keeps the catalogue, or only registers the instances on its host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,7 +43,7 @@ const SECRET_ENDPOINTS: [&str; 4] = [
 ];
 
 /// `consul reload` reports an invalid file, but needs write access to the API.
-fn reload(state: Encryption) -> Cost {
+fn reload_cost(state: Encryption) -> Cost {
     match state {
         // An agent that reloads during a step to `Accepted` may still be read-only.
         Encryption::Accepted | Encryption::Required => Cost::signal("HUP"),
@@ -62,23 +62,23 @@ fn http_config(state: Encryption) -> Node {
 
 pub(super) fn lower(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Workload> {
     let mut instances = instances(consul, lowering);
-    let servers = agents(consul, lowering, Role::Server, &mut instances);
+    let servers = agent_workload(consul, lowering, Role::Server, &mut instances);
     let mut workloads = vec![Workload {
         status: Some(health::status()),
-        membership: membership::of_servers(consul, lowering),
+        membership: membership::server_contract(consul, lowering),
         resizing: Some(membership::resizing(servers.members.len())),
         ..servers
     }];
     if !consul.agents.is_empty() {
         workloads.push(Workload {
-            membership: membership::of_agents(),
-            ..agents(consul, lowering, Role::Client, &mut instances)
+            membership: membership::agent_contract(),
+            ..agent_workload(consul, lowering, Role::Client, &mut instances)
         });
     }
     workloads
 }
 
-fn agents(
+fn agent_workload(
     consul: &Consul,
     lowering: &Lowering<'_>,
     role: Role,
@@ -89,7 +89,7 @@ fn agents(
         Role::Server => (
             meta.name.value.clone(),
             Resources::of(meta, MEMORY),
-            Cost::Steps(Steps::renewed(Words::new(
+            Cost::Steps(Steps::rolling_restart(Words::new(
                 "one server at a time, the leader last",
                 "逐台重启服务器，leader 最后",
             ))),
@@ -117,12 +117,12 @@ fn agents(
             files: vec![ConfigFile::new(
                 "services.json",
                 Body::json(map([("services", seq(services))])),
-                reload(state),
+                reload_cost(state),
             )],
         };
         (host.clone(), vec![registered])
     });
-    let settings = Body::json(agent(consul, lowering, role));
+    let settings = Body::json(agent_config(consul, lowering, role));
     let mut start = include_str!("start.sh").to_owned();
     if role == Role::Server && consul.ui.is_some() {
         // The setting in the file was renamed in Consul 1.9, and the flag was not.
@@ -139,11 +139,11 @@ fn agents(
     };
     let leader = format!("wget -q -T 3 -O - http://{at}/v1/status/leader | grep -q :");
     // Checks read their authority only once.
-    let mut tls = lowering.certified(&group, reload(state), Cost::Restart);
+    let mut tls = lowering.certified(&group, reload_cost(state), Cost::Restart);
     if let (
         Role::Server,
         Some(Tls {
-            serves: Some(serves),
+            server_certificate: Some(serves),
             ..
         }),
     ) = (role, &mut tls)
@@ -152,7 +152,7 @@ fn agents(
         let datacenter = consul.datacenter_or_default().value;
         serves.names.push(format!("server.{datacenter}.consul"));
     }
-    let tls = tls.or_else(|| lowering.observing(Cost::Restart));
+    let tls = tls.or_else(|| lowering.observer_tls(Cost::Restart));
     // For checks. With `ca_file` instead, a server would tell the others that it serves TLS itself.
     let ca = tls
         .as_ref()
@@ -205,7 +205,7 @@ fn agents(
         stable_address: true,
         stored_peers: (role == Role::Server && members.len() > 1).then(operations::stored_peers),
         published: match role {
-            Role::Server => vec![api(state).into()],
+            Role::Server => vec![api_port(state).into()],
             Role::Client => Vec::new(),
         },
         ..lowering.workload(
@@ -221,7 +221,7 @@ fn agents(
 }
 
 /// The settings of an agent. Consul 1.8 and 1.17 both accept them.
-fn agent(consul: &Consul, lowering: &Lowering<'_>, role: Role) -> Node {
+fn agent_config(consul: &Consul, lowering: &Lowering<'_>, role: Role) -> Node {
     let joins = lowering.peers(&consul.meta.name.value, GOSSIP);
     let [http, dns, gossip, server, _] = consul.ports().map(|(_, port, _)| port.get());
     let state = lowering.site.encryption(&consul.meta.name.value);
@@ -251,7 +251,7 @@ fn agent(consul: &Consul, lowering: &Lowering<'_>, role: Role) -> Node {
         common = with_tls(
             common,
             state,
-            is_since(&lowering.image(&consul.meta), &[1, 12]),
+            is_at_least_version(&lowering.image(&consul.meta), &[1, 12]),
         );
     }
     if !state.allows_plain() {
@@ -280,10 +280,10 @@ fn with_tls(settings: Node, state: Encryption, has_section: bool) -> Node {
         node.with("ca_file", Tls::AUTHORITY)
             .with("cert_file", Tls::CHAIN)
             .with("key_file", Tls::KEY)
-            .with("verify_outgoing", state.is_used())
+            .with("verify_outgoing", state.clients_use_tls())
     };
     let between_agents = |node: Node, incoming: &'static str| {
-        node.with("verify_server_hostname", state.is_used())
+        node.with("verify_server_hostname", state.clients_use_tls())
             .with(incoming, !state.allows_plain())
     };
     if !has_section {
@@ -311,14 +311,15 @@ pub(super) fn client_access(consul: &Consul, lowering: &Lowering<'_>) -> Vec<Cli
     }
     let name = &consul.meta.name.value;
     let state = lowering.site.encryption(name);
-    let mut contract = lowering.client_access(&consul.meta, "consul", name, &api(state).into());
+    let mut contract =
+        lowering.client_access(&consul.meta, "consul", name, &api_port(state).into());
     let listed = listed
         .into_iter()
         .map(|(name, members)| (name, seq(members)));
     contract.entry = contract
         .entry
         .with("services", map(listed))
-        .with_some("tls", state.is_used().then_some(true));
+        .with_some("tls", state.clients_use_tls().then_some(true));
     vec![contract]
 }
 
@@ -331,7 +332,7 @@ struct Registration<'a> {
     name: String,
     /// The port of the service.
     port: PortName,
-    ready: &'a Probe,
+    readiness: &'a Probe,
 }
 
 impl Registration<'_> {
@@ -339,16 +340,16 @@ impl Registration<'_> {
     fn service(&self, lowering: &Lowering<'_>) -> Node {
         let Self { member, name, .. } = self;
         let offered = lowering.peer(self.group, member, &self.port);
-        let probed = lowering.peer(self.group, member, &self.ready.port);
-        let check = match &self.ready.check {
-            Ask::Http(path) if lowering.is_tls(self.group, &self.ready.port) => {
+        let probed = lowering.peer(self.group, member, &self.readiness.port);
+        let check = match &self.readiness.check {
+            Ask::Http(path) if lowering.is_tls(self.group, &self.readiness.port) => {
                 ("http", format!("https://{probed}{path}"))
             }
             Ask::Http(path) => ("http", format!("http://{probed}{path}")),
             Ask::Tcp => ("tcp", probed.to_string()),
         };
         let headers = lowering.probe_headers(self.group);
-        let has_headers = self.ready.check != Ask::Tcp && !headers.is_empty();
+        let has_headers = self.readiness.check != Ask::Tcp && !headers.is_empty();
         let headers = headers
             .into_iter()
             .map(|(name, value)| (name, seq([value])));
@@ -356,7 +357,7 @@ impl Registration<'_> {
             .with_some("header", has_headers.then(|| map(headers)))
             .with("name", "ready")
             .with("interval", CHECK_INTERVAL)
-            .with("timeout", ANSWER_WITHIN);
+            .with("timeout", CHECK_TIMEOUT);
         let id = if name == self.group.as_str() {
             member.name.to_string()
         } else {
@@ -394,8 +395,10 @@ fn registrations<'a>(consul: &Consul, lowering: &'a Lowering<'_>) -> Vec<Registr
             continue;
         }
         for group in &declaration.groups {
-            let Some(ready) = &group.ready else { continue };
-            for (name, port) in offers(declaration, &group.name, &ready.port) {
+            let Some(readiness) = &group.readiness else {
+                continue;
+            };
+            for (name, port) in offered_services(declaration, &group.name, &readiness.port) {
                 let members = lowering.members(&group.name).iter();
                 registrations.extend(members.map(|member| Registration {
                     component,
@@ -403,7 +406,7 @@ fn registrations<'a>(consul: &Consul, lowering: &'a Lowering<'_>) -> Vec<Registr
                     member,
                     name: name.clone(),
                     port: port.clone(),
-                    ready,
+                    readiness,
                 }));
             }
         }
@@ -412,7 +415,7 @@ fn registrations<'a>(consul: &Consul, lowering: &'a Lowering<'_>) -> Vec<Registr
 }
 
 /// The services that a group offers, each with its name and port. A group without endpoints is listed with the port of its probe.
-fn offers(
+fn offered_services(
     declaration: &crate::component::Declaration,
     group: &Name,
     probed: &PortName,
@@ -439,9 +442,9 @@ fn offers(
         .iter()
         .filter(|front| &front.group == group);
     offers.extend(fronts.map(|front| {
-        let behind = &front.endpoint;
+        let backend = &front.endpoint;
         (
-            format!("{}-{}", behind.component, behind.endpoint),
+            format!("{}-{}", backend.component, backend.endpoint),
             front.port.clone(),
         )
     }));

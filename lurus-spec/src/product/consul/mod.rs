@@ -36,7 +36,7 @@ use crate::plan::{
     ClientAccess, Details, EncryptionState, PlatformService, PortName, Procedure, Rotation,
     Workload,
 };
-use crate::product::common::{connected_to, no_downgrade, probe};
+use crate::product::common::{client_listing_commands, no_downgrade, probe};
 use crate::report::Origin;
 
 pub(crate) use check::RULES;
@@ -88,7 +88,7 @@ const GOSSIP: &str = "gossip";
 
 /// Servers of Consul 1.14 and later also listen on this port, with TLS, for other data centres and sidecars, which this cluster
 /// does not have. The setting that would turn the port off is unknown to earlier versions, which refuse it.
-const SIDECARS: (&str, u16) = ("grpc-tls", 8503);
+const SIDECAR_PORT: (&str, u16) = ("grpc-tls", 8503);
 
 /// Memory limit of a server, unless the description sets one. This is enough for a few thousand instances.
 const MEMORY: Size = Size::mib(512);
@@ -97,8 +97,8 @@ const MEMORY: Size = Size::mib(512);
 const AGENT_MEMORY: Size = Size::mib(192);
 
 /// The port at which others use the HTTP interface.
-fn api(state: Encryption) -> &'static str {
-    if state.is_used() { HTTPS } else { HTTP }
+fn api_port(state: Encryption) -> &'static str {
+    if state.clients_use_tls() { HTTPS } else { HTTP }
 }
 
 #[lurus_macros::manual]
@@ -110,7 +110,7 @@ impl ConsulRef {
 }
 
 impl Consul {
-    pub(in crate::product) fn pause() -> FailoverTime {
+    pub(in crate::product) fn failover_time() -> FailoverTime {
         FailoverTime {
             steps: vec![(
                 Duration::secs(10),
@@ -147,7 +147,7 @@ impl Consul {
 
     /// The ports of a server. Those of a client agent are the first three.
     fn ports(&self) -> [(PortName, Port, Origin); 5] {
-        let (sidecars, number) = SIDECARS;
+        let (sidecars, number) = SIDECAR_PORT;
         let number = Setting::new(Port::constant(number), self.meta.name.origin.clone());
         [
             (HTTP, self.http_port_or_default()),
@@ -193,31 +193,31 @@ impl Component for Consul {
         let of_all = &[&of_servers[..3], &secure].concat();
         // Gossip has a key of its own in every state.
         let gossip = |name, group: &Name| Endpoint {
-            transport: if state.is_used() {
+            transport: if state.clients_use_tls() {
                 Transport::Encrypted
             } else {
                 Transport::Plaintext
             },
             ..Endpoint::new(name, "serf", group.clone(), GOSSIP, Reach::Each)
         };
-        let ready = Some(probe(api(state), "/v1/status/leader"));
+        let readiness = Some(probe(api_port(state), "/v1/status/leader"));
         let servers = Group {
             quorum: Some(Quorum {
                 of: "the Consul catalogue",
             }),
             peer_ports: vec![SERVER.into(), GOSSIP.into()],
-            datagrams: vec![GOSSIP.into(), DNS.into()],
+            udp_ports: vec![GOSSIP.into(), DNS.into()],
             tls_ports: tls_ports.clone(),
             twin_ports: twin_ports.clone(),
             flushes: true,
-            ready: ready.clone(),
+            readiness: readiness.clone(),
             ..Group::new(name.clone(), place(meta, site, MEMORY, &of_servers))
         };
         let survival = Survival::majority(
             Words::new("a majority of Consul servers", "Consul 服务器的多数"),
             servers.member_names(),
         );
-        let mut rules = vec![health::with_alert(monitoring::of_servers(name), site)];
+        let mut rules = vec![health::with_alert(monitoring::server_rules(name), site)];
         let (mut groups, mut endpoints, mut needs) = (
             vec![servers],
             vec![
@@ -235,16 +235,16 @@ impl Component for Consul {
             let agents = self.agents_name();
             groups.push(Group {
                 peer_ports: vec![GOSSIP.into()],
-                datagrams: vec![GOSSIP.into(), DNS.into()],
+                udp_ports: vec![GOSSIP.into(), DNS.into()],
                 tls_ports,
                 twin_ports,
-                ready,
+                readiness,
                 ..Group::new(agents.clone(), self.agent_members(site, of_all))
             });
             endpoints.push(gossip("agents-gossip", &agents));
             let api = Endpoint::new("agents-http", "http", agents.clone(), HTTP, Reach::Any);
             endpoints.push(Endpoint {
-                behind: Some(self.reference().http()),
+                backend: Some(self.reference().http()),
                 ..api.with_tls_port(state, HTTPS)
             });
             let need = |group: &Name, endpoint| Need {
@@ -252,7 +252,7 @@ impl Component for Consul {
                 endpoint: EndpointRef::new(&self.reference(), endpoint),
                 origin: meta.name.origin.clone(),
             };
-            rules.push(monitoring::of_agents(&agents));
+            rules.push(monitoring::agent_rules(&agents));
             needs.extend([
                 need(&agents, SERVER),
                 need(&agents, GOSSIP),
@@ -268,7 +268,7 @@ impl Component for Consul {
                     scope: ObserverTarget::Readiness,
                 })
                 .collect(),
-            metrics: monitoring::metrics(&groups, api(state)),
+            metrics: monitoring::metrics(&groups, api_port(state)),
             rule_groups: rules,
             dashboards: vec![monitoring::dashboard(name)],
             groups,
@@ -305,13 +305,14 @@ impl Component for Consul {
         ChangedDefault::of_open_store(&self.meta.name.value, cluster, effect, true)
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
+    fn encryption_steps(&self, lowering: &Lowering<'_>) -> EncryptionState {
         let agents = (!self.agents.is_empty()).then(|| self.agents_name());
         let groups = [&self.meta.name.value].into_iter().chain(&agents);
         let ports = [self.http_port_or_default().value];
-        let asked = groups.flat_map(|group| connected_to(lowering.members(group), &ports));
+        let client_listings =
+            groups.flat_map(|group| client_listing_commands(lowering.members(group), &ports));
         EncryptionState {
-            plaintext_clients: asked.collect(),
+            plaintext_clients: client_listings.collect(),
             ..EncryptionState::default()
         }
     }
@@ -322,8 +323,8 @@ impl Component for Consul {
                 no_downgrade("consul"),
                 Upgrade {
                     image: "consul",
-                    mark: "",
-                    step: VersionStep::Through([1, 21, 7]),
+                    version_prefix: "",
+                    max_step: VersionStep::Through([1, 21, 7]),
                     instead: "first run 1.21.7 or a later 1.21 on all servers",
                 },
             ]

@@ -6,7 +6,7 @@ use crate::literal::{Duration, Name};
 
 /// Every agent has its own metrics.
 pub(super) fn metrics(groups: &[Group], port: &'static str) -> Vec<Metrics> {
-    let of = |group: &Group| Metrics {
+    let group_metrics = |group: &Group| Metrics {
         path: "/v1/agent/metrics",
         parameters: vec![("format", "prometheus".to_owned())],
         ..Metrics::new(
@@ -17,21 +17,21 @@ pub(super) fn metrics(groups: &[Group], port: &'static str) -> Vec<Metrics> {
             include_str!("metrics.tsv"),
         )
     };
-    groups.iter().map(of).collect()
+    groups.iter().map(group_metrics).collect()
 }
 
 /// The labels of an alert about one agent.
-const ONE: &[(&str, &str)] = &[("job", "$name"), ("instance", "a")];
+const AGENT_LABELS: &[(&str, &str)] = &[("job", "$name"), ("instance", "a")];
 
 /// The alert for an agent that does not answer. `action` says what to do.
-fn down(name: &'static str, severity: Severity, action: &str) -> Alert {
+fn agent_down_alert(name: &'static str, severity: Severity, action: &str) -> Alert {
     Alert::new(name, severity, Duration::minutes(2), "up{$job} == 0")
         .says("Consul {{ $labels.instance }} is down", action)
-        .fires(&[("up{$job,instance=\"a\"}", "0x60")], ONE)
+        .fires(&[("up{$job,instance=\"a\"}", "0x60")], AGENT_LABELS)
         .silent(&[("up{$job,instance=\"a\"}", "1x60")])
 }
 
-pub(super) fn of_servers(job: &Name) -> RuleGroup {
+pub(super) fn server_rules(job: &Name) -> RuleGroup {
     let healthy = "consul_autopilot_healthy{$job,instance=\"a\"}";
     let candidate = "consul_raft_state_candidate{$job,instance=\"a\"}";
     let last_contact = "consul_raft_leader_lastContact{$job,instance=\"a\",quantile=\"0.9\"}";
@@ -40,7 +40,7 @@ pub(super) fn of_servers(job: &Name) -> RuleGroup {
             "job:consul_rpc_request:rate5m",
             "sum by (job) (rate(consul_rpc_request{$job}[5m]))",
         )
-        .alert(down(
+        .alert(agent_down_alert(
             "ConsulServerDown",
             Severity::Critical,
             "The catalogue still works while the servers have quorum. Instances on this server's host are missing \
@@ -72,7 +72,7 @@ pub(super) fn of_servers(job: &Name) -> RuleGroup {
                 "Consul has frequent leader elections",
                 "The leader's heartbeats arrive too late: check the servers' CPU, disk and network.",
             )
-            .fires(&[(candidate, "0+2x60")], ONE)
+            .fires(&[(candidate, "0+2x60")], AGENT_LABELS)
             .silent(&[(candidate, "1x60")]),
         )
         .alert(
@@ -88,14 +88,14 @@ pub(super) fn of_servers(job: &Name) -> RuleGroup {
             )
             .fires(
                 &[(last_contact, "450x60")],
-                &[ONE, &[("quantile", "0.9")]].concat(),
+                &[AGENT_LABELS, &[("quantile", "0.9")]].concat(),
             )
             .silent(&[(last_contact, "40x60")]),
         )
 }
 
-pub(super) fn of_agents(job: &Name) -> RuleGroup {
-    RuleGroup::of(job).procedures(&[("ConsulAgentDown", "agent-down")]).alert(down(
+pub(super) fn agent_rules(job: &Name) -> RuleGroup {
+    RuleGroup::of(job).procedures(&[("ConsulAgentDown", "agent-down")]).alert(agent_down_alert(
         "ConsulAgentDown",
         Severity::Warning,
         "Instances on its host are missing from the catalogue while it is down. Check its log and its host.",

@@ -38,6 +38,6 @@ pub(super) fn stored_peers() -> StoredPeers {
             "stop the server until the others have shown it as `failed` for 30 seconds, then start it at its new address; move the next server when this one is a voter again; the runbook has the steps",
             "停止它并在其他服务器上显示为 `failed` 满 30 秒之后，它才能在新地址加入；它参与投票之后再处理下一台；步骤见运维手册",
         ),
-        at_once: None,
+        majority_move: None,
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::component::Cluster;
-use crate::fixture::{NODES, SIX, cluster, cluster_of_six, codes, file, moved, plan};
+use crate::fixture::{NODES, SIX_NODES, change_costs, cluster, cluster_of_six, codes, file, plan};
 use crate::literal::SecretName;
 use crate::model::{Encryption, Loss};
 use crate::plan::{Cost, RotationStep, checked};
@@ -15,7 +15,7 @@ fn json(cluster: &Cluster, path: &str) -> Value {
     serde_json::from_str(&file(cluster, path)).unwrap()
 }
 
-fn three() -> Cluster {
+fn three_servers() -> Cluster {
     let mut cluster = cluster().survives(Loss::of(1).hosts());
     cluster.add(Consul::new("consul").on(NODES));
     cluster.add(Nats::new("nats").on(NODES));
@@ -24,17 +24,17 @@ fn three() -> Cluster {
 }
 
 /// Three servers, agents from this host on, and something to register on each of the six.
-fn six(first_agent: usize) -> Cluster {
+fn six_host_cluster(first_agent: usize) -> Cluster {
     let mut cluster = cluster_of_six();
-    let agents = SIX[first_agent..].to_vec();
+    let agents = SIX_NODES[first_agent..].to_vec();
     cluster.add(Consul::new("consul").on(NODES).agents(agents));
-    cluster.add(RedisCluster::new("redis").on(SIX));
+    cluster.add(RedisCluster::new("redis").on(SIX_NODES));
     cluster
 }
 
 #[test]
 fn all_servers_bootstrap_together() {
-    let cluster = three();
+    let cluster = three_servers();
     let path = |node| format!("hosts/node-{node}/config/consul-{node}/agent/agent.json");
     let servers: Vec<Value> = (1..=3).map(|node| json(&cluster, &path(node))).collect();
     for key in ["bootstrap_expect", "retry_join", "ports", "datacenter"] {
@@ -45,7 +45,7 @@ fn all_servers_bootstrap_together() {
 
 #[test]
 fn a_server_has_the_services_of_no_other_host() {
-    let compiled = crate::compile(&three()).unwrap();
+    let compiled = crate::compile(&three_servers()).unwrap();
     let foreign = compiled.tree.iter().map(|(path, _)| path.to_string());
     let foreign: Vec<String> = foreign
         .filter(|path| path.contains("/config/consul-2/on-") && !path.contains("on-node-2/"))
@@ -55,7 +55,7 @@ fn a_server_has_the_services_of_no_other_host() {
 
 #[test]
 fn every_instance_is_registered_once() {
-    let cluster = six(3);
+    let cluster = six_host_cluster(3);
     let mut ids = Vec::new();
     for node in 1..=6 {
         let agent = match node {
@@ -77,7 +77,7 @@ fn every_instance_is_registered_once() {
 
 #[test]
 fn an_instance_where_no_agent_is_is_refused() {
-    let with_agents_from = |first: usize| codes(&six(first));
+    let with_agents_from = |first: usize| codes(&six_host_cluster(first));
     assert_eq!(with_agents_from(3), [""; 0]);
     assert_eq!(with_agents_from(4), ["error L0210"]);
     // A server is an agent, with the same four ports.
@@ -102,8 +102,12 @@ fn a_cluster_without_consul_has_none_of_it() {
 #[test]
 fn servers_are_heard_elsewhere_once_they_were_given_up() {
     let mut cluster = cluster_of_six();
-    cluster.add(Consul::new("consul").on(NODES).agents(SIX[3..].to_vec()));
-    let all = moved(&cluster, &[("10.0.1.", "10.5.1.")]);
+    cluster.add(
+        Consul::new("consul")
+            .on(NODES)
+            .agents(SIX_NODES[3..].to_vec()),
+    );
+    let all = change_costs(&cluster, &[("10.0.1.", "10.5.1.")]);
     assert_eq!(all.len(), 3, "agents remember nobody: {all:?}");
     for (server, cost) in (1..).zip(&all) {
         let expected =
@@ -114,7 +118,7 @@ fn servers_are_heard_elsewhere_once_they_were_given_up() {
 
 #[test]
 fn agents_have_both_keys_before_one_of_them_starts_with_the_new_one() {
-    let plan = plan(&six(3), "hosts");
+    let plan = plan(&six_host_cluster(3), "hosts");
     let rotation = &plan.rotations[&checked::<SecretName>("consul-gossip-key")];
     let told = |rotation_step: &RotationStep| match rotation_step {
         RotationStep::Exec { command, .. } => command.last().cloned(),
@@ -146,7 +150,7 @@ fn a_member_may_listen_on_a_low_port() {
 fn agents_verify_one_step_after_all_serve_and_refuse_one_step_later() {
     let steps = Encryption::ALL.map(|state| {
         let agent = json(
-            &crate::fixture::in_state(six(3), state),
+            &crate::fixture::with_encryption(six_host_cluster(3), state),
             "local/config/consul-1/agent/agent.json",
         );
         [
@@ -160,10 +164,13 @@ fn agents_verify_one_step_after_all_serve_and_refuse_one_step_later() {
         .count()
     });
     assert_eq!(steps, [0, 1, 2, 4]);
-    let plan = plan(&six(3).encryption(Encryption::Required), "hosts");
+    let plan = plan(
+        &six_host_cluster(3).encryption(Encryption::Required),
+        "hosts",
+    );
     let names = ["consul", "consul-agents"].map(|group| {
         let tls = plan.workload(&checked(group)).unwrap().tls.clone();
-        tls.unwrap().serves.unwrap().names
+        tls.unwrap().server_certificate.unwrap().names
     });
     assert_eq!(names, [vec!["server.dc1.consul"], vec![]]);
 }
@@ -193,7 +200,7 @@ fn a_consul_that_stays_plain_verifies_what_it_checks() {
 #[test]
 fn nobody_writes_or_reads_keys_even_in_a_plaintext_cluster() {
     let path = "hosts/node-1/config/consul-1/agent/agent.json";
-    let required = three().encryption(Encryption::Off);
+    let required = three_servers().encryption(Encryption::Off);
     let agent = json(&required, path);
     let http = &agent["http_config"];
     assert_eq!(http["allow_write_http_from"], json!(["255.255.255.255/32"]));
@@ -203,7 +210,10 @@ fn nobody_writes_or_reads_keys_even_in_a_plaintext_cluster() {
     // `consul reload` is a write.
     let plan = plan(&required, "hosts");
     let tls = plan.workload(&checked("consul")).unwrap().tls.clone();
-    assert_eq!(tls.unwrap().serves.unwrap().renewal, Cost::signal("HUP"));
+    assert_eq!(
+        tls.unwrap().server_certificate.unwrap().renewal_cost,
+        Cost::signal("HUP")
+    );
     // keyring.sh cuts the restrictions out of this file by their indentation.
     let text = file(&required, path);
     let (before, rest) = text.split_once("\n  \"http_config\"").unwrap();
@@ -217,9 +227,9 @@ fn nobody_writes_or_reads_keys_even_in_a_plaintext_cluster() {
 #[test]
 fn a_server_forgets_how_long_it_was_down_before_it_starts() {
     let agent = "hosts/node-1/config/consul-1/agent";
-    let settings = json(&three(), &format!("{agent}/agent.json"));
+    let settings = json(&three_servers(), &format!("{agent}/agent.json"));
     let data = settings["data_dir"].as_str().unwrap();
-    let start = file(&three(), &format!("{agent}/start.sh"));
+    let start = file(&three_servers(), &format!("{agent}/start.sh"));
     let (before, _) = start.split_once("\nexec consul agent").unwrap();
     assert!(before.contains(&format!("\nrm -f {data}/server_metadata.json\n")));
 }

@@ -12,7 +12,7 @@ const MAX_ELECTION_TIMEOUT: Duration = Duration::secs(50);
 const MIN_QUOTA: Size = Size::mib(16);
 
 /// The rules of this product, by code.
-pub(crate) const RULES: &[Rule] = &[TIMING, CAPACITY, CLIENTS];
+pub(crate) const RULES: &[Rule] = &[TIMING, CAPACITY, CLIENT_CERTIFICATES];
 
 const TIMING: Rule = Rule {
     code: "L0602",
@@ -25,7 +25,7 @@ also affects the components that use etcd for leader election.
 Set `heartbeat` to about the round-trip time between the members, and `election_timeout` to ten times that: 100 ms and 1 s in
 one data centre, 250 ms and 2500 ms between busy virtual machines.",
     source: "etcd, Tuning: time parameters; server/etcdmain/config.go and server/config/config.go of v3.5.9",
-    check: Check::Described(timing),
+    check: Check::Described(check_timing),
 };
 
 const CAPACITY: Rule = Rule {
@@ -41,7 +41,7 @@ Write `.compaction_retention("1h")` and `.quota("2GiB")`, or leave both out."#,
     check: Check::Described(check_capacity),
 };
 
-const CLIENTS: Rule = Rule {
+const CLIENT_CERTIFICATES: Rule = Rule {
     code: "L0710",
     ensures: "Ensure every client of an etcd that requires TLS presents a client certificate.",
     explain: r"etcd refuses clients without a certificate from the cluster's CA. Patroni and Citus present one.
@@ -52,10 +52,10 @@ Patroni runs commands that it finds there, as the user `postgres`. So give an ap
 
 A `Service` has no certificate. `cluster.encryption_of(&etcd, Encryption::Accepted)` opens its etcd to every client.",
     source: "etcd, Transport security model: client-cert-auth; Patroni, Security Considerations: protecting DCS",
-    check: Check::Described(clients),
+    check: Check::Described(check_client_certificates),
 };
 
-fn clients(view: &View<'_>, report: &mut Report) {
+fn check_client_certificates(view: &View<'_>, report: &mut Report) {
     for (etcd, _) in view.all::<Etcd>() {
         let name = &etcd.meta.name.value;
         if view.site.encryption(name).allows_plain() {
@@ -69,7 +69,7 @@ fn clients(view: &View<'_>, report: &mut Report) {
             };
             let (client, handle) = (&client.meta().name.value, name.as_str().replace('-', "_"));
             report.push(
-                CLIENTS
+                CLIENT_CERTIFICATES
                     .error(format!("`{name}` would refuse `{client}`, which has no client certificate"))
                     .primary(need.origin.clone(), format!("`{client}` connects to `{name}`"))
                     .help(format!("give it a certificate with `Tls::client_with_certificate`, and set `presents_certificate` in its declaration; or, if no PostgreSQL elects its primary there, open it to every client: `cluster.encryption_of(&{handle}, Encryption::Accepted)`")),
@@ -107,11 +107,11 @@ fn check_capacity(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn timing(view: &View<'_>, report: &mut Report) {
+fn check_timing(view: &View<'_>, report: &mut Report) {
     for (etcd, _) in view.all::<Etcd>() {
         let name = &etcd.meta.name.value;
         let heartbeat = etcd.heartbeat_or_default().value;
-        let (election, origin) = etcd.election().into_parts();
+        let (election, origin) = etcd.effective_election_timeout().into_parts();
         let times = |times: u64| Duration::millis(heartbeat.as_millis().saturating_mul(times));
         let longer = if times(10) <= MAX_ELECTION_TIMEOUT {
             format!("write `.election_timeout(\"{}\")`", times(10))

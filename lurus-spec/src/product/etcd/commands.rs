@@ -9,10 +9,10 @@ use crate::product::etcd::tls;
 use crate::product::etcd::{CLIENT, Etcd, METRICS};
 
 /// The state for a member without data that forms a new cluster with the others.
-pub(super) const NEW: &str = "new";
+pub(super) const STATE_NEW: &str = "new";
 
 /// The state for a member without data that joins an existing cluster.
-pub(super) const EXISTING: &str = "existing";
+pub(super) const STATE_EXISTING: &str = "existing";
 
 /// The command of a member, in a cluster of the first `members`.
 pub(super) fn command(
@@ -33,10 +33,10 @@ pub(super) fn command(
     let heartbeat = etcd.heartbeat_or_default().value;
     let retention = etcd.compaction_retention_or_default().value;
     let quota = etcd.quota_or_default().value;
-    let listen = |port| at(&Symbol::OwnBind, port);
-    let advertise = |port| at(&Symbol::OwnAddress, port);
+    let listen = |port| with_own_port(&Symbol::OwnBind, port);
+    let advertise = |port| with_own_port(&Symbol::OwnAddress, port);
     let served = |own: Option<&'static str>| {
-        let urls = tls::served(encryption);
+        let urls = tls::served_schemes(encryption);
         let urls = urls.map(|(scheme, peer)| format!("{scheme}://{}", listen(own.unwrap_or(peer))));
         urls.collect::<Vec<_>>().join(",")
     };
@@ -72,7 +72,10 @@ pub(super) fn command(
         // Keeps members of two clusters with equal names from joining each other.
         format!("--initial-cluster-token={}-{name}", lowering.site.cluster),
         format!("--heartbeat-interval={}", heartbeat.as_millis()),
-        format!("--election-timeout={}", etcd.election().value.as_millis()),
+        format!(
+            "--election-timeout={}",
+            etcd.effective_election_timeout().value.as_millis()
+        ),
         "--auto-compaction-mode=periodic".to_owned(),
         format!("--auto-compaction-retention={}s", retention.as_secs()),
         format!("--quota-backend-bytes={}", quota.bytes()),
@@ -84,7 +87,7 @@ pub(super) fn command(
     .collect()
 }
 
-pub(super) fn at(address: &Symbol, port: &'static str) -> String {
+pub(super) fn with_own_port(address: &Symbol, port: &'static str) -> String {
     format!("{address}:{}", Symbol::OwnPort(port.into()))
 }
 

@@ -7,7 +7,7 @@ use crate::plan::{
     ClientAccess, Cost, Handshake, Health, Resources, Stop, Symbol, Tls, Volume, Workload, checked,
 };
 use crate::product::common::probe;
-use crate::product::etcd::commands::{NEW, at, command, etcdctl};
+use crate::product::etcd::commands::{STATE_NEW, command, etcdctl, with_own_port};
 use crate::product::etcd::operations::stored_peers;
 use crate::product::etcd::{CLIENT, Etcd, MEMORY, METRICS, scaling};
 use crate::yaml::{Node, map, seq};
@@ -19,8 +19,8 @@ pub(super) fn lower(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Workload> {
     // `etcdctl` has its certificate one state before any member asks for it.
     let env = [
         ("ETCDCTL_CACERT", Tls::AUTHORITY, state.is_served()),
-        ("ETCDCTL_CERT", Tls::CHAIN, state.is_used()),
-        ("ETCDCTL_KEY", Tls::KEY, state.is_used()),
+        ("ETCDCTL_CERT", Tls::CHAIN, state.clients_use_tls()),
+        ("ETCDCTL_KEY", Tls::KEY, state.clients_use_tls()),
     ];
     let env = env.into_iter().filter(|(.., is_set)| *is_set);
     vec![Workload {
@@ -31,12 +31,12 @@ pub(super) fn lower(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Workload> {
         tls: lowering
             .certified(name, Cost::Nothing, Cost::Restart)
             .map(|tls| {
-                tls.also_on(CLIENT, Handshake::Direct)
-                    .also_on(super::PEER_TLS, Handshake::Direct)
+                tls.with_extra_port(CLIENT, Handshake::Direct)
+                    .with_extra_port(super::PEER_TLS, Handshake::Direct)
             }),
         // Runs as root: the image has no other user, and root owns a new volume. Without capabilities, root has no special
         // rights.
-        command: command(etcd, lowering, NEW, members),
+        command: command(etcd, lowering, STATE_NEW, members),
         volumes: vec![Volume {
             name: "data",
             mount: checked("/var/lib/etcd"),
@@ -46,19 +46,19 @@ pub(super) fn lower(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<Workload> {
         health: Some(Health::command(
             etcdctl(
                 state,
-                at(&Symbol::OwnAddress, CLIENT),
+                with_own_port(&Symbol::OwnAddress, CLIENT),
                 &["--command-timeout=4s", "endpoint", "health"],
             ),
             Duration::secs(30),
         )),
         // With `serializable=true` a member answers from its own data, so a member that waits for the others counts as alive.
-        live: Some(probe(METRICS, "/health?serializable=true")),
+        liveness: Some(probe(METRICS, "/health?serializable=true")),
         stop: Stop {
             signal: None,
             grace: Duration::secs(30),
             needed: Duration::secs(5),
         },
-        unprivileged: Some((1000, 1000)),
+        unprivileged_user: Some((1000, 1000)),
         stored_peers: (members > 1).then(|| stored_peers(state)),
         resizing: Some(scaling::resizing(members)),
         membership: scaling::membership(etcd, lowering),

@@ -82,8 +82,8 @@ impl EtcdRef {
 }
 
 impl Etcd {
-    pub(in crate::product) fn pause(&self) -> FailoverTime {
-        let timeout = self.election().value.as_millis();
+    pub(in crate::product) fn failover_time(&self) -> FailoverTime {
+        let timeout = self.effective_election_timeout().value.as_millis();
         FailoverTime {
             steps: vec![(
                 Duration::millis(timeout.saturating_mul(2)),
@@ -99,7 +99,7 @@ impl Etcd {
     }
 
     /// How long the members wait for a lost leader before they elect another, and the place to blame for it.
-    pub(super) fn election(&self) -> Setting<Duration> {
+    pub(super) fn effective_election_timeout(&self) -> Setting<Duration> {
         self.election_timeout_or_default()
     }
 }
@@ -109,7 +109,7 @@ impl Component for Etcd {
         let meta = &self.meta;
         let name = &meta.name.value;
         let state = site.encryption(name);
-        let peers = || tls::served(state).map(|(_, port)| port);
+        let peers = || tls::served_schemes(state).map(|(_, port)| port);
         let ports = [
             (CLIENT, self.client_port_or_default()),
             (PEER, self.peer_port_or_default()),
@@ -127,7 +127,7 @@ impl Component for Etcd {
             }),
             peer_ports: peers().map(Into::into).collect(),
             flushes: true,
-            ready: Some(probe(METRICS, "/health")),
+            readiness: Some(probe(METRICS, "/health")),
             ..Group::new(name.clone(), place(meta, site, MEMORY, &ports))
         };
         let survival = Survival::majority(
@@ -153,15 +153,15 @@ impl Component for Etcd {
         const UPGRADES: &[Upgrade] = &[
             Upgrade {
                 image: "etcd",
-                mark: "",
-                step: VersionStep::NextMinor,
+                version_prefix: "",
+                max_step: VersionStep::NextMinor,
                 instead: "etcd members cannot skip a minor version or downgrade: take a snapshot, pin each minor version in turn, \
                           and upgrade all members before you pin the next",
             },
             Upgrade {
                 image: "etcd",
-                mark: "",
-                step: VersionStep::Through([3, 5, 26]),
+                version_prefix: "",
+                max_step: VersionStep::Through([3, 5, 26]),
                 instead: "removed members may reappear in etcd 3.6: first run v3.5.26 or a later 3.5 on all members",
             },
         ];
@@ -199,8 +199,8 @@ impl Component for Etcd {
         ChangedDefault::of_open_store(name, cluster, effect, needs_consent)
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
-        tls::encrypted(self, lowering)
+    fn encryption_steps(&self, lowering: &Lowering<'_>) -> EncryptionState {
+        tls::encryption_state(self, lowering)
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -209,7 +209,7 @@ impl Component for Etcd {
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         if tls::authenticates_clients(self, lowering) {
-            let mut writer = details.about(&self.meta.name.value, Kind::Reach);
+            let mut writer = details.fact_writer(&self.meta.name.value, Kind::Reach);
             writer.ensures("client certificates on TLS connections");
         }
         operations::automate(self, lowering, details);
@@ -223,7 +223,7 @@ impl Component for Etcd {
         operations::operations(self, lowering)
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
-        scaling::comparisons(self, lowering)
+    fn drift_checks(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+        scaling::drift_checks(self, lowering)
     }
 }

@@ -14,7 +14,7 @@ pub(super) fn metrics(name: &Name) -> Metrics {
     )
 }
 
-const ONE: &[(&str, &str)] = &[("job", "$name"), ("instance", "a")];
+const MEMBER_LABELS: &[(&str, &str)] = &[("job", "$name"), ("instance", "a")];
 
 /// The alerts of a cluster with this number of members.
 pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
@@ -26,8 +26,8 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
         .map(|member| format!("up{{$job,instance=\"{member}\"}}"))
         .collect();
     let up: Vec<_> = up.iter().map(|series| (series.as_str(), "1x60")).collect();
-    let another = ("up{$job,instance=\"z\"}", "1x60");
-    let more = [&up[..], &[another]].concat();
+    let extra_member = ("up{$job,instance=\"z\"}", "1x60");
+    let more = [&up[..], &[extra_member]].concat();
     let fewer: &[(&str, &str)] = match &up[1..] {
         [] => &[("up{$job,instance=\"1\"}", "0x60")],
         fewer => fewer,
@@ -78,7 +78,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                 "It serves neither reads nor writes. If no member has a leader, quorum is lost. If only this one has none, it is \
                  cut off from the others.",
             )
-            .fires(&[("etcd_server_has_leader{$job,instance=\"a\"}", "0x60")], ONE)
+            .fires(&[("etcd_server_has_leader{$job,instance=\"a\"}", "0x60")], MEMBER_LABELS)
             .silent(&[("etcd_server_has_leader{$job,instance=\"a\"}", "1x60")]),
         )
         .alert(
@@ -92,7 +92,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                 "etcd {{ $labels.instance }} sees frequent leader changes",
                 "Heartbeats arrive too late: check disk latency and CPU load on the etcd hosts, and the network latency between them.",
             )
-            .fires(&[("etcd_server_leader_changes_seen_total{$job,instance=\"a\"}", "0+9x60")], ONE)
+            .fires(&[("etcd_server_leader_changes_seen_total{$job,instance=\"a\"}", "0+9x60")], MEMBER_LABELS)
             .silent(&[("etcd_server_leader_changes_seen_total{$job,instance=\"a\"}", "1x60")]),
         )
         .alert(
@@ -112,7 +112,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                     ("etcd_disk_wal_fsync_duration_seconds_bucket{$job,instance=\"a\",le=\"1\"}", "0+10x60"),
                     ("etcd_disk_wal_fsync_duration_seconds_bucket{$job,instance=\"a\",le=\"+Inf\"}", "0+10x60"),
                 ],
-                ONE,
+                MEMBER_LABELS,
             )
             .silent(&[
                 ("etcd_disk_wal_fsync_duration_seconds_bucket{$job,instance=\"a\",le=\"0.01\"}", "0+10x60"),
@@ -131,7 +131,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                 "Above the quota, all writes are rejected. Compact and defragment (`etcdctl compaction`, `etcdctl defrag`, one member at a \
                  time) as the runbook says, or raise `.quota(…)`.",
             )
-            .fires(&[(&size, "90x60"), (&quota, "100x60")], ONE)
+            .fires(&[(&size, "90x60"), (&quota, "100x60")], MEMBER_LABELS)
             .silent(&[(&size, "10x60"), (&quota, "100x60")]),
         )
         .alert(
@@ -145,7 +145,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                 "writes through etcd {{ $labels.instance }} fail",
                 "The cause is an election or lost quorum. If it is neither, check its disk and the network.",
             )
-            .fires(&[("etcd_server_proposals_failed_total{$job,instance=\"a\"}", "0+20x60")], ONE)
+            .fires(&[("etcd_server_proposals_failed_total{$job,instance=\"a\"}", "0+20x60")], MEMBER_LABELS)
             .silent(&[("etcd_server_proposals_failed_total{$job,instance=\"a\"}", "9x60")]),
         );
     if members < 3 {

@@ -39,7 +39,7 @@ pub(super) fn resizing(members: usize) -> Resizing {
                 "do not start it with the usual command: first add it with `etcdctl member add`, one member at a time; the runbook has the steps",
                 "不要用通常的命令启动它：先用 `etcdctl member add` 让它加入，逐个成员进行；步骤见运维手册",
             ),
-            most: Some((
+            limit: Some((
                 ResizeLimit::Count(minority),
                 Words::new(
                     format!(
@@ -56,7 +56,7 @@ pub(super) fn resizing(members: usize) -> Resizing {
                 "before it stops, remove it with `etcdctl member remove`, one member at a time; the runbook has the steps",
                 "在停止它之前，先用 `etcdctl member remove` 把它移出集群，逐个成员进行；步骤见运维手册",
             ),
-            most: Some((ResizeLimit::Count(spare), too_many_leave)),
+            limit: Some((ResizeLimit::Count(spare), too_many_leave)),
         },
     }
 }
@@ -64,49 +64,51 @@ pub(super) fn resizing(members: usize) -> Resizing {
 /// The commands behind these steps. The first member gets them: it never joins or leaves.
 pub(super) fn membership(etcd: &Etcd, lowering: &Lowering<'_>) -> MembershipContract {
     let peers = lowering.peers(&etcd.meta.name.value, CLIENT);
-    let list = peers.first().map(|coordinator| List {
+    let list = peers.first().map(|coordinator| MemberListEditor {
         etcd,
         lowering,
         coordinator,
     });
     let joins = list
         .iter()
-        .flat_map(|list| (1..peers.len()).map(|at| list.joining(at, at + 1)));
+        .flat_map(|list| (1..peers.len()).map(|at| list.join_method(at, at + 1)));
     MembershipContract {
         transfer: Some(Transfer::Rebuilt),
         admit: joins.collect(),
-        readmit: rejoins(etcd, lowering),
-        remove: list.as_ref().map(|list| list.removal(Membership::NAME)),
+        readmit: rejoin_methods(etcd, lowering),
+        remove: list
+            .as_ref()
+            .map(|list| list.removal_command(Membership::NAME)),
         recover: Some(format!("quorum-recovery {}", Membership::NAME)),
         may_miss_a_restore: true,
-        list: Some(super::member_list::of(etcd, lowering)),
+        list: Some(super::member_list::build_member_list(etcd, lowering)),
         ..MembershipContract::default()
     }
 }
 
 /// The others remember a member that has lost its disk, and refuse a blank one in its place: it has to leave and join again.
-fn rejoins(etcd: &Etcd, lowering: &Lowering<'_>) -> BTreeMap<Name, JoinMethod> {
+fn rejoin_methods(etcd: &Etcd, lowering: &Lowering<'_>) -> BTreeMap<Name, JoinMethod> {
     let peers = lowering.peers(&etcd.meta.name.value, CLIENT);
     let rejoins = (0..peers.len()).filter_map(|at| {
-        let list = List {
+        let list = MemberListEditor {
             etcd,
             lowering,
             coordinator: peers.get(usize::from(at == 0))?,
         };
-        Some(list.joining(at, peers.len()))
+        Some(list.join_method(at, peers.len()))
     });
     rejoins.collect()
 }
 
 /// The list of members, and the running member through which it is changed.
-struct List<'a> {
+struct MemberListEditor<'a> {
     etcd: &'a Etcd,
     lowering: &'a Lowering<'a>,
     coordinator: &'a Peer,
 }
 
-impl List<'_> {
-    fn order(&self, args: &[&str]) -> MemberCommand {
+impl MemberListEditor<'_> {
+    fn etcdctl_command(&self, args: &[&str]) -> MemberCommand {
         let state = self.lowering.site.encryption(&self.etcd.meta.name.value);
         MemberCommand::new(
             &self.coordinator.name,
@@ -114,35 +116,35 @@ impl List<'_> {
         )
     }
 
-    fn removal(&self, line: &str) -> MemberCommand {
+    fn removal_command(&self, line: &str) -> MemberCommand {
         MemberCommand {
             lookup: Some(OutputLookup {
-                command: self.order(&["member", "list"]).command,
+                command: self.etcdctl_command(&["member", "list"]).command,
                 line: format!("([0-9a-f]+), [a-z]+, {line}, .*"),
             }),
-            ..self.order(&["member", "remove", MemberCommand::FOUND])
+            ..self.etcdctl_command(&["member", "remove", MemberCommand::LOOKUP_PLACEHOLDER])
         }
     }
 
     /// How the member at this place joins, so that the cluster has this number of members.
-    fn joining(&self, at: usize, members: usize) -> (Name, JoinMethod) {
+    fn join_method(&self, at: usize, members: usize) -> (Name, JoinMethod) {
         let name = &self.etcd.meta.name.value;
         let state = self.lowering.site.encryption(name);
         let peer = &self.lowering.peers(name, tls::peer_port(state))[at];
         let urls = format!("--peer-urls={}://{peer}", tls::scheme(state));
         let joining = JoinMethod {
             // Until it has started, it has no name on the list.
-            forget: self.removal(&format!("[^,]*, [a-z]+:..{peer}")),
-            admit: self.order(&["member", "add", peer.name.as_str(), &urls]),
-            first: commands::command(self.etcd, self.lowering, commands::EXISTING, members),
-            until: "ready to serve client requests".to_owned(),
+            forget: self.removal_command(&format!("[^,]*, [a-z]+:..{peer}")),
+            admit: self.etcdctl_command(&["member", "add", peer.name.as_str(), &urls]),
+            first: commands::command(self.etcd, self.lowering, commands::STATE_EXISTING, members),
+            joined_marker: "ready to serve client requests".to_owned(),
         };
         (peer.name.clone(), joining)
     }
 }
 
 /// The image has no shell, so this says only what one command does: it prints a line for each alarm, and otherwise nothing.
-pub(super) fn comparisons(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+pub(super) fn drift_checks(etcd: &Etcd, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
     let name = &etcd.meta.name.value;
     let peers = lowering.peers(name, CLIENT);
     let endpoints: Vec<String> = peers.iter().map(Peer::to_string).collect();

@@ -2,14 +2,14 @@
 
 use crate::check::check;
 use crate::component::Cluster;
-use crate::fixture::{self, NODES, SIX, cluster, cluster_of_six, codes, plan};
+use crate::fixture::{self, NODES, SIX_NODES, cluster, cluster_of_six, codes, plan};
 use crate::literal::{EnvName, Name};
 use crate::model::Encryption;
 use crate::plan::{MemberAction, ProcedureKind, Text, checked};
 use crate::product::etcd::Etcd;
 use crate::product::postgres::Patroni;
 
-fn timed(heartbeat: &str, election: &str) -> Cluster {
+fn with_timing(heartbeat: &str, election: &str) -> Cluster {
     let mut cluster = cluster();
     let etcd = Etcd::new("etcd").on(NODES).heartbeat(heartbeat);
     cluster.add(etcd.election_timeout(election));
@@ -18,7 +18,7 @@ fn timed(heartbeat: &str, election: &str) -> Cluster {
 
 #[test]
 fn an_election_waits_for_heartbeats() {
-    let with = |heartbeat: &str, election: &str| codes(&timed(heartbeat, election));
+    let with = |heartbeat: &str, election: &str| codes(&with_timing(heartbeat, election));
     assert!(with("100ms", "1s").is_empty());
     assert_eq!(with("100ms", "499ms"), ["error L0602"]);
     assert_eq!(with("100ms", "999ms"), ["warning L0602"]);
@@ -36,7 +36,7 @@ fn no_election_timeout_is_proposed_that_etcd_refuses() {
         ("6s", "50s", both),
         ("6s", "51s", both),
     ] {
-        let cluster = timed(heartbeat, election);
+        let cluster = with_timing(heartbeat, election);
         let report = match check(&cluster) {
             Ok(checked) => checked.warnings,
             Err(report) => report,
@@ -62,14 +62,14 @@ fn members_name_each_other_as_each_target_addresses_them() {
 }
 
 /// What it costs each member that the description was another one before.
-fn moved(port: Option<u16>, before: &[(&str, &str)]) -> Vec<String> {
+fn move_costs(port: Option<u16>, before: &[(&str, &str)]) -> Vec<String> {
     let mut cluster = cluster();
     let etcd = Etcd::new("etcd").on(NODES);
     cluster.add(match port {
         Some(port) => etcd.tls_peer_port(port),
         None => etcd,
     });
-    fixture::moved(&cluster, before)
+    fixture::change_costs(&cluster, before)
 }
 
 #[test]
@@ -80,11 +80,11 @@ fn a_member_moves_after_the_others_know_its_address() {
              --peer-urls=https://{before},https://{after}`; the runbook has the steps"
         )
     };
-    assert!(moved(None, &[]).is_empty());
+    assert!(move_costs(None, &[]).is_empty());
     // Another network of the same host is no address of etcd's.
-    assert!(moved(None, &[("10.0.0.11 on app", "10.5.0.11 on app")]).is_empty());
+    assert!(move_costs(None, &[("10.0.0.11 on app", "10.5.0.11 on app")]).is_empty());
     assert_eq!(
-        moved(None, &[("10.0.1.12 on data", "10.5.1.12 on data")]),
+        move_costs(None, &[("10.0.1.12 on data", "10.5.1.12 on data")]),
         [steps("etcd-2", "10.5.1.12:2382", "10.0.1.12:2382")]
     );
 }
@@ -109,7 +109,7 @@ fn a_majority_does_not_move_without_consent() {
         ),
         (None, all.to_vec(), ["10.0.0.11:2382", "10.0.1.11:2382"]),
     ] {
-        let said = moved(port, &before);
+        let said = move_costs(port, &before);
         assert_eq!(said.len(), 3, "{said:?}");
         let urls = format!("https://{},https://{}`", first[0], first[1]);
         assert!(said[0].starts_with("etcd-1: danger to data: "), "{said:?}");
@@ -125,16 +125,16 @@ fn a_member_without_peers_moves_as_it_likes() {
 }
 
 /// The commands with which members join a running cluster, as the book has them.
-fn joining(members: usize) -> Vec<String> {
+fn join_commands(members: usize) -> Vec<String> {
     let mut cluster = cluster_of_six();
-    cluster.add(Etcd::new("etcd").on(SIX.into_iter().take(members)));
+    cluster.add(Etcd::new("etcd").on(SIX_NODES.into_iter().take(members)));
     let plan = plan(&cluster, "hosts");
     let procedures = plan.operations.values().flatten();
     let growing = procedures.filter(|procedure| procedure.kind == ProcedureKind::Resize);
     let steps = growing.flat_map(|procedure| &procedure.steps);
-    let acts = steps.flat_map(|step| &step.actions);
-    let instead = acts.filter_map(|(member, act)| {
-        let MemberAction::Instead(args) = act else {
+    let actions = steps.flat_map(|step| &step.actions);
+    let instead = actions.filter_map(|(member, action)| {
+        let MemberAction::RunOneOff(args) = action else {
             return None;
         };
         let args: Vec<String> = args.iter().map(Text::tokens).collect();
@@ -145,8 +145,8 @@ fn joining(members: usize) -> Vec<String> {
 
 #[test]
 fn further_members_join_one_after_the_other() {
-    assert!(joining(3).is_empty());
-    let joined = joining(5);
+    assert!(join_commands(3).is_empty());
+    let joined = join_commands(5);
     let [fourth, fifth] = &joined[..] else {
         panic!("two members are new");
     };
@@ -164,9 +164,9 @@ fn patroni_needs_a_client_certificate_even_in_a_plaintext_cluster() {
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd));
     let plan = plan(&cluster, "hosts");
-    assert!(plan.encrypted[&checked::<Name>("etcd")].authenticates_clients);
+    assert!(plan.encryption_states[&checked::<Name>("etcd")].authenticates_clients);
     let members = plan.workload(&checked("pg")).unwrap();
-    assert!(members.tls.as_ref().unwrap().serves.is_some());
+    assert!(members.tls.as_ref().unwrap().server_certificate.is_some());
     let key = checked::<EnvName>("PATRONI_ETCD3_KEY");
     assert!(members.env.contains_key(&key));
 }

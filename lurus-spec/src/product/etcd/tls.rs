@@ -7,16 +7,26 @@ use crate::product::etcd::{CLIENT, Etcd, PEER, PEER_TLS};
 
 /// The scheme that clients and members use in this state.
 pub(super) fn scheme(state: Encryption) -> &'static str {
-    if state.is_used() { "https" } else { "http" }
+    if state.clients_use_tls() {
+        "https"
+    } else {
+        "http"
+    }
 }
 
 /// The port at which members reach each other in this state.
 pub(super) fn peer_port(state: Encryption) -> &'static str {
-    if state.is_used() { PEER_TLS } else { PEER }
+    if state.clients_use_tls() {
+        PEER_TLS
+    } else {
+        PEER
+    }
 }
 
 /// The schemes that a member serves in this state, each with its port for other members.
-pub(super) fn served(state: Encryption) -> impl Iterator<Item = (&'static str, &'static str)> {
+pub(super) fn served_schemes(
+    state: Encryption,
+) -> impl Iterator<Item = (&'static str, &'static str)> {
     let plain = state.allows_plain().then_some(("http", PEER));
     let tls = state.is_served().then_some(("https", PEER_TLS));
     plain.into_iter().chain(tls)
@@ -31,12 +41,12 @@ pub(super) fn authenticates_clients(etcd: &Etcd, lowering: &Lowering<'_>) -> boo
 }
 
 /// Between the two states in which members listen on both ports, the cluster is told which one to use.
-pub(super) fn encrypted(etcd: &Etcd, lowering: &Lowering<'_>) -> EncryptionState {
+pub(super) fn encryption_state(etcd: &Etcd, lowering: &Lowering<'_>) -> EncryptionState {
     let name = &etcd.meta.name.value;
     let state = lowering.site.encryption(name);
     let peers = lowering.peers(name, peer_port(state));
     let members = lowering.peers(name, CLIENT).into_iter().zip(peers);
-    let orders = members.map(|(client, peer)| {
+    let commands = members.map(|(client, peer)| {
         let endpoints = format!("--endpoints=https://{client}");
         let urls = format!("--peer-urls={}://{peer}", scheme(state));
         let update = [
@@ -44,7 +54,7 @@ pub(super) fn encrypted(etcd: &Etcd, lowering: &Lowering<'_>) -> EncryptionState
             &endpoints,
             "member",
             "update",
-            MemberCommand::FOUND,
+            MemberCommand::LOOKUP_PLACEHOLDER,
             &urls,
         ];
         let list = ["etcdctl", &endpoints, "member", "list"];
@@ -61,8 +71,8 @@ pub(super) fn encrypted(etcd: &Etcd, lowering: &Lowering<'_>) -> EncryptionState
         ..EncryptionState::default()
     };
     match state {
-        Encryption::Accepted => encrypted.rising = orders.collect(),
-        Encryption::Offered => encrypted.falling = orders.collect(),
+        Encryption::Accepted => encrypted.before_raising = commands.collect(),
+        Encryption::Offered => encrypted.before_lowering = commands.collect(),
         Encryption::Off | Encryption::Required => {}
     }
     encrypted

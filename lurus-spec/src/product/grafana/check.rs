@@ -5,20 +5,20 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::component::{Check, Rule, View, name_of};
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::Setting;
 use crate::product::grafana::{CustomDashboard, Grafana, import, routes};
 use crate::report::{Diagnostic, Report};
 
 /// The rules of this product, by code.
 pub(crate) const RULES: &[Rule] = &[
-    SOURCE,
+    DATASOURCE,
     CUSTOM_DASHBOARDS,
-    routes::SESSIONS,
+    routes::STICKY_SESSIONS,
     routes::SUB_PATH,
 ];
 
-const SOURCE: Rule = Rule {
+const DATASOURCE: Rule = Rule {
     code: "L1121",
     ensures: "Ensure Grafana's datasource is a Prometheus that scrapes metrics itself.",
     explain: r"Without a datasource, every panel of every dashboard is empty. Panels are also empty when the datasource is
@@ -27,7 +27,7 @@ a Prometheus that only federates another one, because panels query the original 
     let prometheus = cluster.add(Prometheus::new(…));
     cluster.add(Grafana::new(…).datasource(&prometheus));",
     source: "the meaning of a datasource; federation takes only series named `job:…`",
-    check: Check::Described(source),
+    check: Check::Described(check_datasource),
 };
 
 const CUSTOM_DASHBOARDS: Rule = Rule {
@@ -45,25 +45,25 @@ it as a Prometheus."#,
     check: Check::Described(check_custom_dashboards),
 };
 
-fn source(view: &View<'_>, report: &mut Report) {
+fn check_datasource(view: &View<'_>, report: &mut Report) {
     for (grafana, _) in view.all::<Grafana>() {
         let name = &grafana.meta.name;
         let Some(set) = &grafana.datasource else {
             let title = format!("`{}` has no datasource", name.value);
             let why = "all its dashboards would be empty";
-            let finding = SOURCE.error(title).primary(name.origin.clone(), why);
+            let finding = DATASOURCE.error(title).primary(name.origin.clone(), why);
             report.push(finding.help("write `.datasource(&prometheus)`"));
             continue;
         };
         let wanted = set.value.name();
         let mut components = view.cluster.components.iter();
         let found = components.find(|component| name_of(component.as_ref()) == wanted);
-        if found.is_some_and(|component| !component.collects()) {
+        if found.is_some_and(|component| !component.collects_metrics()) {
             let name = &name.value;
             let title = format!("`{name}` uses `{wanted}`, which has only aggregated series");
             let why = format!("`{wanted}` does not scrape metrics itself");
             let help = format!("use the Prometheus that `{wanted}` names in `.federating(…)`");
-            let finding = SOURCE.error(title).primary(set.origin.clone(), why);
+            let finding = DATASOURCE.error(title).primary(set.origin.clone(), why);
             report.push(finding.help(help));
         }
     }
@@ -84,14 +84,17 @@ fn check_custom_dashboards(view: &View<'_>, report: &mut Report) {
                         .help("give one of them another name"),
                 );
             }
-            report.extend(unknown(dashboard, &known));
+            report.extend(unknown_datasource_finding(dashboard, &known));
         }
     }
 }
 
-fn unknown(dashboard: &Setting<CustomDashboard>, known: &[&str]) -> Option<Diagnostic> {
+fn unknown_datasource_finding(
+    dashboard: &Setting<CustomDashboard>,
+    known: &[&str],
+) -> Option<Diagnostic> {
     let CustomDashboard { name, text } = &dashboard.value;
-    let is_not = |what: &str, why: &str| {
+    let invalid_dashboard = |what: &str, why: &str| {
         CUSTOM_DASHBOARDS
             .error(format!("dashboard `{name}` is not {what}"))
             .primary(dashboard.origin.clone(), why)
@@ -99,29 +102,41 @@ fn unknown(dashboard: &Setting<CustomDashboard>, known: &[&str]) -> Option<Diagn
     };
     let json: Value = match serde_json::from_str(text) {
         Ok(json @ Value::Object(_)) => json,
-        Ok(_) => return Some(is_not("a Grafana dashboard", "not a JSON object")),
-        Err(error) => return Some(is_not("valid JSON", &error.to_string())),
+        Ok(_) => {
+            return Some(invalid_dashboard(
+                "a Grafana dashboard",
+                "not a JSON object",
+            ));
+        }
+        Err(error) => return Some(invalid_dashboard("valid JSON", &error.to_string())),
     };
-    let mut asked = BTreeSet::new();
-    datasources(&json, &mut asked);
+    let mut referenced = BTreeSet::new();
+    collect_datasources(&json, &mut referenced);
     let (variables, inputs) = (import::variables(&json), import::inputs(&json));
-    let is_known = |asked: &str| {
-        known.contains(&asked)
+    let is_known = |referenced: &str| {
+        known.contains(&referenced)
             // Built into Grafana.
-            || matches!(asked, "grafana" | "-- Grafana --" | "-- Mixed --" | "-- Dashboard --")
+            || matches!(referenced, "grafana" | "-- Grafana --" | "-- Mixed --" | "-- Dashboard --")
             // Its server-side expressions, by their uid and their earlier one.
-            || matches!(asked, "__expr__" | "-100")
-            || variables.contains(asked)
-            || inputs.contains(asked)
+            || matches!(referenced, "__expr__" | "-100")
+            || variables.contains(referenced)
+            || inputs.contains(referenced)
     };
-    let strange: Vec<&str> = asked.into_iter().filter(|asked| !is_known(asked)).collect();
-    if strange.is_empty() {
+    let unknown_sources: Vec<&str> = referenced
+        .into_iter()
+        .filter(|referenced| !is_known(referenced))
+        .collect();
+    if unknown_sources.is_empty() {
         return None;
     }
-    let strange = listed(strange.iter().map(|asked| format!("`{asked}`")));
+    let unknown_sources = format_list(
+        unknown_sources
+            .iter()
+            .map(|referenced| format!("`{referenced}`")),
+    );
     let finding = CUSTOM_DASHBOARDS
         .error(format!("dashboard `{name}` uses unknown datasources"))
-        .primary(dashboard.origin.clone(), strange);
+        .primary(dashboard.origin.clone(), unknown_sources);
     Some(match known.first() {
         Some(known) => finding.help(format!("write `\"uid\": \"{known}\"` instead")),
         None => finding.help(
@@ -131,7 +146,7 @@ fn unknown(dashboard: &Setting<CustomDashboard>, known: &[&str]) -> Option<Diagn
 }
 
 /// Collects every datasource that a part of a dashboard names.
-fn datasources<'a>(json: &'a Value, found: &mut BTreeSet<&'a str>) {
+fn collect_datasources<'a>(json: &'a Value, found: &mut BTreeSet<&'a str>) {
     match json {
         Value::Object(fields) => {
             for (key, value) in fields {
@@ -140,11 +155,13 @@ fn datasources<'a>(json: &'a Value, found: &mut BTreeSet<&'a str>) {
                     let uid = value.get("uid").unwrap_or(value);
                     found.extend(uid.as_str());
                 } else {
-                    datasources(value, found);
+                    collect_datasources(value, found);
                 }
             }
         }
-        Value::Array(items) => items.iter().for_each(|item| datasources(item, found)),
+        Value::Array(items) => items
+            .iter()
+            .for_each(|item| collect_datasources(item, found)),
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
     }
 }

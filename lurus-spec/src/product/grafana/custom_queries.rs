@@ -13,7 +13,7 @@ use crate::product::grafana::CustomDashboard;
 pub(super) fn queries(dashboard: &Setting<CustomDashboard>) -> Vec<CustomQuery> {
     let json: Value = serde_json::from_str(&dashboard.value.text).unwrap_or_default();
     let mut queries = Vec::new();
-    collect(&json, None, &mut queries);
+    collect_queries(&json, None, &mut queries);
     let name = &dashboard.value.name;
     let known = queries.into_iter().filter_map(|(title, expression)| {
         Some(CustomQuery {
@@ -21,7 +21,7 @@ pub(super) fn queries(dashboard: &Setting<CustomDashboard>) -> Vec<CustomQuery> 
                 Some(title) => format!("panel {title:?} of `{name}`"),
                 None => format!("a panel of `{name}`"),
             },
-            expression: known(expression)?,
+            expression: substitute_variables(expression)?,
             origin: dashboard.origin.clone(),
         })
     });
@@ -29,10 +29,10 @@ pub(super) fn queries(dashboard: &Setting<CustomDashboard>) -> Vec<CustomQuery> 
 }
 
 /// Collects expressions with the title of their panel. Panels may be nested in rows, or below `rows` in old dashboards.
-fn collect<'j>(
+fn collect_queries<'j>(
     json: &'j Value,
     title: Option<&'j str>,
-    asked: &mut Vec<(Option<&'j str>, &'j str)>,
+    queried: &mut Vec<(Option<&'j str>, &'j str)>,
 ) {
     match json {
         Value::Object(fields) => {
@@ -41,26 +41,33 @@ fn collect<'j>(
             for (key, value) in fields {
                 match value.as_array().filter(|_| key == "targets") {
                     Some(targets) => {
-                        asked.extend(targets.iter().filter_map(sent).map(|query| (title, query)));
+                        queried.extend(
+                            targets
+                                .iter()
+                                .filter_map(target_query)
+                                .map(|query| (title, query)),
+                        );
                     }
-                    None => collect(value, title, asked),
+                    None => collect_queries(value, title, queried),
                 }
             }
         }
-        Value::Array(items) => items.iter().for_each(|item| collect(item, title, asked)),
+        Value::Array(items) => items
+            .iter()
+            .for_each(|item| collect_queries(item, title, queried)),
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
     }
 }
 
 /// The query of a panel's target. Grafana's editor leaves blank and disabled ones behind.
-fn sent(target: &Value) -> Option<&str> {
+fn target_query(target: &Value) -> Option<&str> {
     let query = target["expr"].as_str();
     query.filter(|query| !query.trim().is_empty() && target["hide"] != true)
 }
 
 /// The expression with example values in place of Grafana's own variables. `None` if a variable of the dashboard stands for
 /// a part of the PromQL syntax: the expression is then unknown until a user selects a value.
-fn known(expression: &str) -> Option<String> {
+fn substitute_variables(expression: &str) -> Option<String> {
     let mut known = String::new();
     let mut quote = None;
     let mut rest = expression;
@@ -74,9 +81,9 @@ fn known(expression: &str) -> Option<String> {
             (Some(_), _) => {}
             (None, '"' | '\'' | '`') => quote = Some(sign),
             (None, '$') => {
-                let (name, taken) = variable(rest);
-                known += example(name)?;
-                rest = &rest[taken..];
+                let (name, consumed) = parse_variable(rest);
+                known += example_value(name)?;
+                rest = &rest[consumed..];
                 continue;
             }
             // The old notation of a variable.
@@ -90,13 +97,13 @@ fn known(expression: &str) -> Option<String> {
 }
 
 /// The name of the variable `$name` or `${name:format}` at the beginning of a text, and the length of the whole variable.
-fn variable(text: &str) -> (&str, usize) {
-    if let Some((inside, _)) = text
+fn parse_variable(text: &str) -> (&str, usize) {
+    if let Some((braced, _)) = text
         .strip_prefix("${")
         .and_then(|rest| rest.split_once('}'))
     {
-        let name = inside.split(':').next().unwrap_or(inside);
-        return (name, inside.len() + 3);
+        let name = braced.split(':').next().unwrap_or(braced);
+        return (name, braced.len() + 3);
     }
     let rest = &text[1..];
     let length = rest
@@ -106,7 +113,7 @@ fn variable(text: &str) -> (&str, usize) {
 }
 
 /// An example value for one of Grafana's own variables.
-fn example(variable: &str) -> Option<&'static str> {
+fn example_value(variable: &str) -> Option<&'static str> {
     match variable {
         "__rate_interval" | "__interval" | "__range" => Some("5m"),
         "__interval_ms" | "__range_s" | "__range_ms" => Some("300"),
@@ -116,11 +123,11 @@ fn example(variable: &str) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use super::known;
+    use super::substitute_variables;
 
     #[test]
     fn what_grafana_fills_in_is_filled_in() {
-        for (drawn, asked) in [
+        for (panel_query, queried) in [
             ("rate(x[$__rate_interval])", Some("rate(x[5m])")),
             (
                 "rate(x[${__interval}]) * $__range_s",
@@ -137,7 +144,11 @@ mod tests {
             ("x{a=\"é", Some("x{a=\"é")),
             ("x{a=\"\\", Some("x{a=\"\\")),
         ] {
-            assert_eq!(known(drawn).as_deref(), asked, "{drawn}");
+            assert_eq!(
+                substitute_variables(panel_query).as_deref(),
+                queried,
+                "{panel_query}"
+            );
         }
     }
 }

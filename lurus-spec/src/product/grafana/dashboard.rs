@@ -7,7 +7,7 @@ use crate::file_tree::digest;
 use crate::yaml::{Node, map, seq};
 
 /// The schema version of Grafana 10.2. Grafana migrates older versions when it loads them.
-const SCHEMA: i64 = 38;
+const SCHEMA_VERSION: i64 = 38;
 
 /// Columns of a dashboard.
 const COLUMNS: i64 = 24;
@@ -16,11 +16,11 @@ const COLUMNS: i64 = 24;
 const MAX_UID_LENGTH: usize = 40;
 
 /// A dashboard called `name`. Its panels query the datasource `source` until a user selects another one.
-pub(super) fn model(name: &str, tag: &str, dashboard: &Dashboard, source: &str) -> Node {
+pub(super) fn dashboard_model(name: &str, tag: &str, dashboard: &Dashboard, source: &str) -> Node {
     let mut at = (0, 0);
     let mut row = 0;
     let panels = (1..).zip(&dashboard.panels).map(|(id, panel)| {
-        let (width, height) = extent(panel.view);
+        let (width, height) = panel_size(panel.view);
         if at.0 + width > COLUMNS || (row != height && at.0 > 0) {
             at = (0, at.1 + row);
         }
@@ -52,7 +52,7 @@ pub(super) fn model(name: &str, tag: &str, dashboard: &Dashboard, source: &str) 
         .with("skipUrlSync", false);
     map([("uid", uid), ("title", dashboard.title.clone())])
         .with("tags", seq([tag]))
-        .with("schemaVersion", Node::Int(SCHEMA))
+        .with("schemaVersion", Node::Int(SCHEMA_VERSION))
         .with("version", Node::Int(1))
         .with("editable", false)
         .with("graphTooltip", Node::Int(1))
@@ -66,14 +66,14 @@ pub(super) fn model(name: &str, tag: &str, dashboard: &Dashboard, source: &str) 
 }
 
 /// Width and height of a panel, in the grid units of a dashboard.
-fn extent(view: PanelView) -> (i64, i64) {
+fn panel_size(view: PanelView) -> (i64, i64) {
     match view {
         PanelView::Lines => (12, 8),
         PanelView::Last => (6, 4),
     }
 }
 
-fn source() -> Node {
+fn datasource_ref() -> Node {
     map([("type", "prometheus"), ("uid", "${datasource}")])
 }
 
@@ -82,7 +82,7 @@ fn panel_json(id: i64, panel: &Panel, position: Node) -> Node {
         .zip(&panel.queries)
         .map(|(letter, (expression, legend))| {
             map([("refId", letter.to_string())])
-                .with("datasource", source())
+                .with("datasource", datasource_ref())
                 .with("expr", expression.as_str())
                 .with("legendFormat", legend.as_str())
                 .with("range", panel.view == PanelView::Lines)
@@ -111,11 +111,11 @@ fn panel_json(id: i64, panel: &Panel, position: Node) -> Node {
         }
     };
     let configuration =
-        map([("defaults", defaults(panel.unit))]).with("overrides", Node::Seq(Vec::new()));
+        map([("defaults", field_defaults(panel.unit))]).with("overrides", Node::Seq(Vec::new()));
     map([("id", Node::Int(id))])
         .with("type", kind)
         .with("title", panel.title.as_str())
-        .with("datasource", source())
+        .with("datasource", datasource_ref())
         .with("gridPos", position)
         .with("fieldConfig", configuration)
         .with("options", options)
@@ -123,7 +123,7 @@ fn panel_json(id: i64, panel: &Panel, position: Node) -> Node {
 }
 
 /// Grafana's display settings for values of this unit.
-fn defaults(unit: Unit) -> Node {
+fn field_defaults(unit: Unit) -> Node {
     let shown = |unit: &str| map([("unit", Node::str(unit)), ("min", Node::Int(0))]);
     match unit {
         Unit::Number => shown("short"),

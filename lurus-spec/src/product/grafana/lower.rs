@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::component::{Lowering, is_since};
+use crate::component::{Lowering, is_at_least_version};
 use crate::literal::{Duration, EnvName, Size};
 use crate::localization::Words;
 use crate::plan::{
@@ -16,13 +16,13 @@ use crate::yaml::{Node, map, seq};
 const USER: &str = "472:0";
 
 /// The folder from which Grafana reads dashboards, every 30 seconds.
-const DASHBOARDS: &str = "/etc/grafana-dashboards";
+const DASHBOARDS_DIR: &str = "/etc/grafana-dashboards";
 
 pub(super) fn lower(grafana: &Grafana, lowering: &Lowering<'_>) -> Vec<Workload> {
     let meta = &grafana.meta;
     let port = Symbol::OwnPort(WEB.into());
     let page = format!("http://{}:{port}/api/health", Symbol::OwnAddress);
-    let word = lowering.site.identity().word();
+    let word = lowering.site.identity().label_prefix();
     let provisioned = |what: &str, content: Node| ConfigDir {
         mount: checked(&format!("/etc/grafana/provisioning/{what}")),
         files: vec![ConfigFile::new(
@@ -36,9 +36,9 @@ pub(super) fn lower(grafana: &Grafana, lowering: &Lowering<'_>) -> Vec<Workload>
         env: environment(grafana, lowering),
         config: vec![
             provisioned("datasources", datasources(grafana, lowering)),
-            provisioned("dashboards", folder(lowering)),
+            provisioned("dashboards", dashboard_provider(lowering)),
             ConfigDir {
-                mount: checked(DASHBOARDS),
+                mount: checked(DASHBOARDS_DIR),
                 files: dashboards(grafana, lowering)
                     .into_iter()
                     .map(|(name, body)| ConfigFile::new(name, body, Cost::Nothing))
@@ -75,12 +75,12 @@ pub(super) fn lower(grafana: &Grafana, lowering: &Lowering<'_>) -> Vec<Workload>
 }
 
 /// The first release without legacy alerting.
-const ONE_KIND: [u64; 1] = [11];
+const UNIFIED_ALERTING_SINCE: [u64; 1] = [11];
 
 fn environment(grafana: &Grafana, lowering: &Lowering<'_>) -> BTreeMap<EnvName, Text> {
     let meta = &grafana.meta;
     // Earlier releases enable legacy alerting when unified alerting is disabled.
-    let older = !is_since(&lowering.image(meta), &ONE_KIND);
+    let older = !is_at_least_version(&lowering.image(meta), &UNIFIED_ALERTING_SINCE);
     let older = older.then(|| ("GF_ALERTING_ENABLED", "false".to_owned()));
     let secret = |suffix| Symbol::Secret(meta.secret(suffix)).token();
     [
@@ -119,7 +119,7 @@ fn environment(grafana: &Grafana, lowering: &Lowering<'_>) -> BTreeMap<EnvName, 
 /// The datasources: the Prometheus server on the instance's own host if it has one, otherwise every server. The first one is
 /// the default until a user selects another.
 fn datasources(grafana: &Grafana, lowering: &Lowering<'_>) -> Node {
-    let sources = grafana.sources(lowering.site.described);
+    let sources = grafana.sources(lowering.site.description);
     let sources = sources
         .iter()
         .enumerate()
@@ -144,9 +144,9 @@ fn datasources(grafana: &Grafana, lowering: &Lowering<'_>) -> Node {
     map([("apiVersion", Node::Int(1)), ("datasources", seq(sources))])
 }
 
-fn folder(lowering: &Lowering<'_>) -> Node {
+fn dashboard_provider(lowering: &Lowering<'_>) -> Node {
     let provider = map([
-        ("name", lowering.site.identity().word()),
+        ("name", lowering.site.identity().label_prefix()),
         ("folder", lowering.site.cluster.as_str()),
         ("type", "file"),
     ])
@@ -154,7 +154,7 @@ fn folder(lowering: &Lowering<'_>) -> Node {
     .with("disableDeletion", false)
     .with("allowUiUpdates", false)
     .with("updateIntervalSeconds", Node::Int(30))
-    .with("options", map([("path", DASHBOARDS)]));
+    .with("options", map([("path", DASHBOARDS_DIR)]));
     map([("apiVersion", Node::Int(1)), ("providers", seq([provider]))])
 }
 
@@ -173,7 +173,7 @@ fn dashboards(grafana: &Grafana, lowering: &Lowering<'_>) -> BTreeMap<String, Bo
                 1 => component.to_string(),
                 _ => format!("{component}.{index}"),
             };
-            let body = Body::json(dashboard::model(&name, tag, described, &source));
+            let body = Body::json(dashboard::dashboard_model(&name, tag, described, &source));
             files.insert(format!("{name}.json"), body);
         }
     }

@@ -132,7 +132,7 @@ impl Grafana {
     }
 
     /// The JSON of the author's dashboards.
-    pub(in crate::product) fn texts(&self) -> impl Iterator<Item = FreeText> {
+    pub(in crate::product) fn dashboard_texts(&self) -> impl Iterator<Item = FreeText> {
         let dashboards = self.dashboards.iter();
         dashboards.map(|set| {
             FreeText::new(
@@ -151,7 +151,7 @@ impl Component for Grafana {
         let (web, origin) = self.port_or_default().into_parts();
         let members = place(meta, site, MEMORY, &[(WEB.into(), web, origin)]);
         let instances = Group {
-            ready: Some(probe(WEB, "/api/health")),
+            readiness: Some(probe(WEB, "/api/health")),
             ..Group::new(name.clone(), members)
         };
         let what = Words::new(ANY_INSTANCE, "任意一个 Grafana 实例");
@@ -173,7 +173,7 @@ impl Component for Grafana {
             endpoints: vec![Endpoint::new(WEB, "http", name.clone(), WEB, Reach::Any)],
             needs: self.datasource.iter().map(need).collect(),
             observers: self
-                .sources(site.described)
+                .sources(site.description)
                 .iter()
                 .skip(1)
                 .map(observer)
@@ -201,7 +201,9 @@ impl Component for Grafana {
                     "Grafana 加密其数据库中的密码",
                 ),
             ],
-            in_data: BTreeSet::from(["admin-password", "secret-key"].map(|name| meta.secret(name))),
+            data_secrets: BTreeSet::from(
+                ["admin-password", "secret-key"].map(|name| meta.secret(name)),
+            ),
             ..Declaration::default()
         }
     }

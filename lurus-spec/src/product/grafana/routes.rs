@@ -7,7 +7,7 @@ use crate::model::Described as _;
 use crate::product::grafana::Grafana;
 use crate::report::Report;
 
-pub(super) const SESSIONS: Rule = Rule {
+pub(super) const STICKY_SESSIONS: Rule = Rule {
     code: "L1123",
     ensures: "Warn of a route that spreads a user's requests over several Grafana instances.",
     explain: r#"Each instance keeps its users and sessions in its own database. A user who has logged in at one instance is unknown to
@@ -17,7 +17,7 @@ Run one instance: alerts do not depend on it. Or keep each client at one instanc
 `Route::new("/", grafana.pages()).sticky()`. All instances have `admin` and the provisioned dashboards; other users and
 their dashboards exist only where they were created."#,
     source: "Grafana, high availability: instances have to share a database, which also holds the sessions",
-    check: Check::Described(sessions),
+    check: Check::Described(check_sticky_sessions),
 };
 
 pub(super) const SUB_PATH: Rule = Rule {
@@ -29,12 +29,16 @@ browser asks for `/login` and `/public/…`, which do not lead to Grafana.
 Give it a domain name of its own: `VirtualHost::new("grafana.example.com").route("/", grafana.pages())`.
 A route that publishes only its HTTP API, below `/api/`, gets no warning."#,
     source: "Grafana, configuration: root_url and serve_from_sub_path",
-    check: Check::Described(sub_path),
+    check: Check::Described(check_sub_path),
 };
 
-fn sessions(view: &View<'_>, report: &mut Report) {
-    for (grafana, own) in view.all::<Grafana>() {
-        if own.groups.iter().all(|group| group.members.len() < 2) {
+fn check_sticky_sessions(view: &View<'_>, report: &mut Report) {
+    for (grafana, own_declaration) in view.all::<Grafana>() {
+        if own_declaration
+            .groups
+            .iter()
+            .all(|group| group.members.len() < 2)
+        {
             continue;
         }
         let pages = grafana.reference().pages();
@@ -59,7 +63,7 @@ fn sessions(view: &View<'_>, report: &mut Report) {
             );
             let why = "sends a user's requests to any of them";
             report.push(
-                SESSIONS
+                STICKY_SESSIONS
                     .warning(title)
                     .primary(route.origin, why)
                     .help(help),
@@ -68,7 +72,7 @@ fn sessions(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn sub_path(view: &View<'_>, report: &mut Report) {
+fn check_sub_path(view: &View<'_>, report: &mut Report) {
     for (grafana, _) in view.all::<Grafana>() {
         let pages = grafana.reference().pages();
         let serves =
@@ -95,11 +99,11 @@ fn sub_path(view: &View<'_>, report: &mut Report) {
 /// The endpoint that answers a request to a site, behind any further proxies.
 fn destination(view: &View<'_>, site: &HttpSite, path: &str) -> Option<EndpointRef> {
     let declarations = view.by_name();
-    let (mut to, mut passed) = (&site.route(path)?.to, BTreeSet::new());
-    while passed.insert(to) {
+    let (mut to, mut visited) = (&site.route(path)?.to, BTreeSet::new());
+    while visited.insert(to) {
         let endpoint = declarations.get(&to.component)?.endpoint(&to.endpoint)?;
-        let onward = endpoint.hands_on.iter();
-        let matching = onward.filter(|route| path.starts_with(&route.path));
+        let onward_routes = endpoint.forwarded_routes.iter();
+        let matching = onward_routes.filter(|route| path.starts_with(&route.path));
         match matching.max_by_key(|route| route.path.len()) {
             Some(route) => to = &route.to,
             None => return Some(to.clone()),

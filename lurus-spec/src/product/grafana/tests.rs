@@ -16,7 +16,7 @@ use crate::product::nginx::{Nginx, Route, VirtualHost};
 use crate::product::prometheus::Prometheus;
 
 /// NATS and two servers of Prometheus, with Grafana on another host.
-fn watched(grafana: impl FnOnce(Grafana) -> Grafana) -> Cluster {
+fn monitored_cluster(grafana: impl FnOnce(Grafana) -> Grafana) -> Cluster {
     let mut cluster = cluster().disposable();
     cluster.add(Nats::new("nats").on(NODES));
     let prometheus = cluster.add(Prometheus::new("prometheus").on([NODES[0], NODES[1]]));
@@ -25,7 +25,7 @@ fn watched(grafana: impl FnOnce(Grafana) -> Grafana) -> Cluster {
     cluster
 }
 
-fn asking(uid: &str) -> String {
+fn dashboard_with_datasource(uid: &str) -> String {
     format!(
         r#"{{"panels": [{{"datasource": {{"type": "prometheus", "uid": "{uid}"}}, "w": 0.5}}]}}"#
     )
@@ -34,7 +34,7 @@ fn asking(uid: &str) -> String {
 #[test]
 fn a_dashboard_has_the_structure_that_grafana_documents() {
     let path = "local/config/grafana-1/grafana-dashboards/grafana.json";
-    let text = file(&watched(|grafana| grafana), path);
+    let text = file(&monitored_cluster(|grafana| grafana), path);
     let dashboard: Value = serde_json::from_str(&text).unwrap();
     assert_eq!(dashboard["schemaVersion"], 38);
     assert_eq!(dashboard["uid"], "grafana");
@@ -62,7 +62,7 @@ fn a_dashboard_has_the_structure_that_grafana_documents() {
 
 #[test]
 fn every_component_with_panels_has_a_dashboard() {
-    let cluster = watched(|grafana| grafana);
+    let cluster = monitored_cluster(|grafana| grafana);
     for component in ["grafana", "prometheus"] {
         let path = format!("local/config/grafana-1/grafana-dashboards/{component}.json");
         assert!(!file(&cluster, &path).is_empty(), "{component}");
@@ -71,28 +71,38 @@ fn every_component_with_panels_has_a_dashboard() {
 
 #[test]
 fn a_dashboard_of_ones_own_arrives_as_it_was_drawn() {
-    let drawn = asking("prometheus");
-    let cluster = watched(|grafana| grafana.dashboard("orders", &drawn));
+    let drawn = dashboard_with_datasource("prometheus");
+    let cluster = monitored_cluster(|grafana| grafana.dashboard("orders", &drawn));
     let path = "hosts/node-3/config/grafana-1/grafana-dashboards/own.orders.json";
     assert_eq!(file(&cluster, path), drawn);
 }
 
 #[test]
 fn a_dashboard_asks_a_datasource_that_there_is() {
-    let found = |json: &str| codes(&watched(|grafana| grafana.dashboard("orders", json)));
+    let found = |json: &str| {
+        codes(&monitored_cluster(|grafana| {
+            grafana.dashboard("orders", json)
+        }))
+    };
     let variable = r#"{"templating": {"list": [{"name": "ds", "type": "datasource"}]},
         "panels": [{"datasource": {"uid": "${ds}"}}, {"datasource": null}]}"#;
     for good in [
-        asking("prometheus"),
-        asking("-- Mixed --"),
-        asking("__expr__"),
+        dashboard_with_datasource("prometheus"),
+        dashboard_with_datasource("-- Mixed --"),
+        dashboard_with_datasource("__expr__"),
         variable.to_owned(),
     ] {
         assert_eq!(found(&good), [""; 0], "{good}");
     }
     let inputs = r#"{"panels": [{"datasource": "${DS_PROMETHEUS}"}]}"#;
     let nested = r#"{"panels": [{"panels": [{"targets": [{"datasource": {"uid": "P1"}}]}]}]}"#;
-    for bad in [&asking("overview"), inputs, nested, "[]", "{"] {
+    for bad in [
+        &dashboard_with_datasource("overview"),
+        inputs,
+        nested,
+        "[]",
+        "{",
+    ] {
         assert_eq!(found(bad), ["error L1122"], "{bad}");
     }
 }
@@ -104,7 +114,9 @@ fn a_dashboard_asks_for_series_that_there_are() {
         let json = format!(
             r#"{{"panels": [{{"type": "row", "panels": [{{"title": "Load", "targets": [{{"expr": {expression}}}]}}]}}]}}"#
         );
-        codes(&watched(|grafana| grafana.dashboard("orders", &json)))
+        codes(&monitored_cluster(|grafana| {
+            grafana.dashboard("orders", &json)
+        }))
     };
     for good in [
         "up{job=\"prometheus\"}",
@@ -130,7 +142,7 @@ fn each_dashboard_gets_one_warning_for_its_empty_panels() {
         {"title": "Age of orders", "targets": [{"expr": "a + b"}, {"expr": "(", "hide": true}]},
         {"targets": [{"expr": "up{route='/'}"}]}]}"#;
     let add = |grafana: Grafana, name| grafana.dashboard(name, json);
-    let cluster = watched(|grafana| ["orders", "stock"].into_iter().fold(grafana, add));
+    let cluster = monitored_cluster(|grafana| ["orders", "stock"].into_iter().fold(grafana, add));
     assert_eq!(codes(&cluster), ["warning L1102"; 2]);
 }
 
@@ -138,7 +150,7 @@ fn each_dashboard_gets_one_warning_for_its_empty_panels() {
 fn only_an_input_for_prometheus_is_filled_in() {
     let json = r#"{"__inputs": [{"name": "DS", "type": "datasource", "pluginId": "prometheus"}],
         "templating": {"list": []}, "panels": [{"datasource": {"uid": "${DS}"}}]}"#;
-    let with = |json: &str| watched(|grafana| grafana.dashboard("orders", json));
+    let with = |json: &str| monitored_cluster(|grafana| grafana.dashboard("orders", json));
     let path = "hosts/node-3/config/grafana-1/grafana-dashboards/own.orders.json";
     assert_eq!(file(&with(json), path), json.replace("${DS}", "prometheus"));
     let chosen = json.replace("[]", r#"[{"name": "DS", "type": "datasource"}]"#);
@@ -153,7 +165,7 @@ fn only_an_input_for_prometheus_is_filled_in() {
 fn routes_keep_a_user_at_one_instance_and_begin_at_the_root() {
     let pages = Grafana::new("grafana").reference().pages();
     let found = |instances: usize, outer: &[&str], inner: Route| {
-        let mut cluster = watched(|grafana| grafana.on(NODES[..instances].to_vec()));
+        let mut cluster = monitored_cluster(|grafana| grafana.on(NODES[..instances].to_vec()));
         let caddy = cluster.add(Caddy::new("caddy").on(NODES).with(inner));
         let site = VirtualHost::new("shop.example.com");
         let site = outer
@@ -192,7 +204,7 @@ fn series_come_from_a_server_that_collects_them() {
 
 #[test]
 fn there_is_no_default_password() {
-    let plan = plan(&watched(|grafana| grafana), "hosts");
+    let plan = plan(&monitored_cluster(|grafana| grafana), "hosts");
     let grafana = plan.workload(&"grafana".parse().unwrap()).unwrap();
     let value = |name: &str| {
         let text = &grafana.env[&name.parse().unwrap()];
@@ -215,7 +227,7 @@ fn there_is_no_default_password() {
 /// Grafana reads its variable for the password only at its first start.
 #[test]
 fn a_new_password_is_written_into_the_data() {
-    let plan = plan(&watched(|grafana| grafana), "local");
+    let plan = plan(&monitored_cluster(|grafana| grafana), "local");
     let rotation_steps = |secret| &plan.rotations[&checked::<SecretName>(secret)].steps;
     assert_eq!(rotation_steps("grafana-admin-password").len(), 2);
     assert!(rotation_steps("grafana-secret-key").is_empty());
@@ -223,7 +235,9 @@ fn a_new_password_is_written_into_the_data() {
 
 #[test]
 fn a_federation_is_a_second_datasource_where_it_runs() {
-    let mut cluster = watched(|grafana| grafana.dashboard("year", &asking("history")));
+    let mut cluster = monitored_cluster(|grafana| {
+        grafana.dashboard("year", &dashboard_with_datasource("history"))
+    });
     let source = Prometheus::new("prometheus").reference();
     let history = cluster.add(
         Prometheus::new("history")

@@ -32,7 +32,7 @@ impl fmt::Display for BalancedEndpoint {
 
 impl BalancedEndpoint {
     /// Its name in the configuration file. It is unique, because neither part can contain a dot.
-    pub(super) fn proxy(&self) -> String {
+    pub(super) fn proxy_name(&self) -> String {
         format!("{}.{}", self.endpoint.component, self.name)
     }
 }
@@ -40,8 +40,8 @@ impl BalancedEndpoint {
 impl HaProxy {
     /// How long clients of a balanced endpoint wait at a silent member; `None` if there is no other member to go to. The sums of
     /// stores count HAProxy's checks themselves.
-    pub(in crate::product) fn pause(&self, site: &Site<'_>) -> Option<FailoverTime> {
-        let components = site.described.components.iter();
+    pub(in crate::product) fn failover_time(&self, site: &Site<'_>) -> Option<FailoverTime> {
+        let components = site.description.components.iter();
         let balanced = components.filter(|component| {
             let (name, mut all) = (name_of(component.as_ref()), self.balanced.iter());
             component.meta().hosts().len() > 1
@@ -61,7 +61,7 @@ impl HaProxy {
                     "three checks time out, and HAProxy closes its connections",
                 ),
             ],
-            after_losing: Some(hosts),
+            trigger_hosts: Some(hosts),
             ..FailoverTime::default()
         })
     }
@@ -77,7 +77,7 @@ pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backen
             let path = lowering.readiness(group, port).map(str::to_owned);
             let path = path.filter(|_| !lowering.is_tls(group, port));
             Some(Backend {
-                name: balanced.proxy(),
+                name: balanced.proxy_name(),
                 bind: format!(
                     "{}:{}",
                     Symbol::OwnBind,

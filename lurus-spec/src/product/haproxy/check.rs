@@ -9,7 +9,12 @@ use crate::product::postgres::{HaMode, Limits, PRIMARY, more_connections, server
 use crate::report::Report;
 
 /// The rules of this product, by code.
-pub(crate) const RULES: &[Rule] = &[NO_BACKENDS, MANAGED, BALANCED, BUDGET];
+pub(crate) const RULES: &[Rule] = &[
+    NO_BACKENDS,
+    NO_MANAGED_BACKEND,
+    BALANCED_ENDPOINTS,
+    CONNECTION_BUDGET,
+];
 
 const NO_BACKENDS: Rule = Rule {
     code: "L0409",
@@ -26,7 +31,7 @@ For any other component, name one of its endpoints and a port for it:
     check: Check::Described(check_has_backends),
 };
 
-const MANAGED: Rule = Rule {
+const NO_MANAGED_BACKEND: Rule = Rule {
     code: "L0414",
     ensures: "Ensure HAProxy is not in front of a managed service.",
     explain: r"HAProxy checks the role of each PostgreSQL member and routes clients to the primary. A managed service has no members to
@@ -36,10 +41,10 @@ failure.
 
 Remove HAProxy. Connection pools and applications use the reference of the service like that of any other database.",
     source: "PostgreSQL, libpq: verify-full compares the name with the certificate",
-    check: Check::Described(managed),
+    check: Check::Described(check_managed_backend),
 };
 
-const BALANCED: Rule = Rule {
+const BALANCED_ENDPOINTS: Rule = Rule {
     code: "L0417",
     ensures: "Ensure HAProxy balances connections only between members that are interchangeable.",
     explain: r"`.balances(…)` sends each connection to any member that accepts it. That is right for brokers and for servers that are
@@ -50,10 +55,10 @@ the same name need two HAProxy components.
 
 Use `.postgres(&pg)` for databases. Give clients of the others the addresses that the component itself offers.",
     source: "PostgreSQL, hot standby: a standby refuses writes; Redis Cluster specification, MOVED redirection",
-    check: Check::Described(balanced),
+    check: Check::Described(check_balanced_endpoints),
 };
 
-const BUDGET: Rule = Rule {
+const CONNECTION_BUDGET: Rule = Rule {
     code: "L0503",
     ensures: "Ensure all HAProxy instances together open no more connections than the database allows.",
     explain: r"PostgreSQL refuses every connection beyond `max_connections`, and applications see the error at peak load. Of these
@@ -67,7 +72,7 @@ If you set neither, every instance gets an equal share of what the database allo
 With many instances, that share can be smaller than the pool of one application process, usually 5 to 10 connections. That gets
 a warning if an application connects without PgBouncer: its further connections wait in the queue, and time out.",
     source: "PostgreSQL 16, superuser_reserved_connections; HAProxy 2.8, maxconn of a server",
-    check: Check::Described(budget),
+    check: Check::Described(check_connection_budget),
 };
 
 fn check_has_backends(view: &View<'_>, report: &mut Report) {
@@ -88,7 +93,7 @@ fn check_has_backends(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn managed(view: &View<'_>, report: &mut Report) {
+fn check_managed_backend(view: &View<'_>, report: &mut Report) {
     for (haproxy, _) in view.all::<HaProxy>() {
         let Some(set) = &haproxy.postgres else {
             continue;
@@ -98,7 +103,7 @@ fn managed(view: &View<'_>, report: &mut Report) {
             HaMode::Managed => {}
         }
         report.push(
-            MANAGED
+            NO_MANAGED_BACKEND
                 .error(format!(
                     "HAProxy cannot balance `{}`, which is a managed service",
                     set.value
@@ -109,10 +114,10 @@ fn managed(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn balanced(view: &View<'_>, report: &mut Report) {
+fn check_balanced_endpoints(view: &View<'_>, report: &mut Report) {
     let declared = view.by_name();
     for (haproxy, _) in view.all::<HaProxy>() {
-        let mut led = BTreeSet::new();
+        let mut proxied = BTreeSet::new();
         let redis = haproxy
             .redis
             .iter()
@@ -122,10 +127,10 @@ fn balanced(view: &View<'_>, report: &mut Report) {
             .iter()
             .map(|set| (set.value.nats.name(), &set.origin));
         for (store, origin) in redis.chain(nats) {
-            if !led.insert(store) {
+            if !proxied.insert(store) {
                 let name = &haproxy.meta.name.value;
                 report.push(
-                    BALANCED
+                    BALANCED_ENDPOINTS
                         .error(format!("`{name}` has two ports for `{store}`"))
                         .primary(origin.clone(), "the second port")
                         .help("remove one of the two calls"),
@@ -138,14 +143,14 @@ fn balanced(view: &View<'_>, report: &mut Report) {
             if !names.insert(set.value.name) {
                 let name = &haproxy.meta.name.value;
                 report.push(
-                    BALANCED
+                    BALANCED_ENDPOINTS
                         .error(format!("`{name}` has two ports named `{}`", set.value.name))
                         .primary(set.origin.clone(), "the second port of this name")
                         .help("add another HAProxy for this endpoint"),
                 );
             }
-            let of = declared.get(&endpoint.component);
-            let Some(found) = of.and_then(|of| of.endpoint(&endpoint.endpoint)) else {
+            let owner = declared.get(&endpoint.component);
+            let Some(found) = owner.and_then(|owner| owner.endpoint(&endpoint.endpoint)) else {
                 // Another rule reports endpoints that do not exist.
                 continue;
             };
@@ -169,7 +174,7 @@ fn balanced(view: &View<'_>, report: &mut Report) {
                 (Reach::Each | Reach::Any, _, Some(_)) => continue,
             };
             report.push(
-                BALANCED
+                BALANCED_ENDPOINTS
                     .error(format!(
                         "`{}` of `{}` cannot be balanced",
                         endpoint.endpoint, endpoint.component
@@ -182,17 +187,24 @@ fn balanced(view: &View<'_>, report: &mut Report) {
 }
 
 /// The smallest pool that common drivers open by default.
-const USUAL_POOL: u32 = 5;
+const TYPICAL_POOL_SIZE: u32 = 5;
 
 /// Warns if the default share of an instance does not hold one application's pool.
-fn small_share(view: &View<'_>, haproxy: &HaProxy, limits: &Limits, report: &mut Report) {
-    let (server, most, free) = (&limits.name, limits.connections.value, limits.free);
-    let write = haproxy.shares(free).write;
-    if write >= USUAL_POOL || haproxy.write_connections.is_some() {
+fn check_small_share(view: &View<'_>, haproxy: &HaProxy, limits: &Limits, report: &mut Report) {
+    let (server, max_connections, free) = (
+        &limits.name,
+        limits.connections.value,
+        limits.client_connections,
+    );
+    let write = haproxy.connection_shares(free).write;
+    if write >= TYPICAL_POOL_SIZE || haproxy.write_connections.is_some() {
         return;
     }
     let applications = view.by_name().into_iter().filter(|(name, declaration)| {
-        let is_pool = declaration.endpoints.iter().any(|own| own.behind.is_some());
+        let is_pool = declaration
+            .endpoints
+            .iter()
+            .any(|own| own.backend.is_some());
         *name != server && !is_pool && declaration.fronts.is_empty()
     });
     let mut needs = applications.flat_map(|(_, declaration)| &declaration.needs);
@@ -203,10 +215,11 @@ fn small_share(view: &View<'_>, haproxy: &HaProxy, limits: &Limits, report: &mut
     };
     let instances = haproxy.meta.hosts().len() as u64;
     let read = haproxy.read_connections.as_ref().map_or(3, |set| set.value);
-    let enough = instances * (u64::from(USUAL_POOL) + u64::from(read)) + u64::from(most - free);
+    let enough = instances * (u64::from(TYPICAL_POOL_SIZE) + u64::from(read))
+        + u64::from(max_connections - free);
     let name = &haproxy.meta.name.value;
     report.push(
-        BUDGET
+        CONNECTION_BUDGET
             .warning(format!(
                 "each `{name}` has too few connections to the primary for a pool"
             ))
@@ -216,7 +229,7 @@ fn small_share(view: &View<'_>, haproxy: &HaProxy, limits: &Limits, report: &mut
             )
             .secondary(
                 need.origin.clone(),
-                format!("`{}` may open {USUAL_POOL} or more", need.group),
+                format!("`{}` may open {TYPICAL_POOL_SIZE} or more", need.group),
             )
             .help(format!(
                 "connect through a `PgBouncer`, {}, or run `{name}` on fewer hosts",
@@ -225,38 +238,41 @@ fn small_share(view: &View<'_>, haproxy: &HaProxy, limits: &Limits, report: &mut
     );
 }
 
-fn budget(view: &View<'_>, report: &mut Report) {
+fn check_connection_budget(view: &View<'_>, report: &mut Report) {
     for server in servers(view) {
-        let (name, free) = (&server.name, server.free);
-        let (most, origin) = server.connections.clone().into_parts();
+        let (name, free) = (&server.name, server.client_connections);
+        let (max_connections, origin) = server.connections.clone().into_parts();
         let balancers = view.all::<HaProxy>().map(|(haproxy, _)| haproxy);
         let balancers = balancers.filter(|haproxy| {
-            let behind = haproxy.postgres.as_ref();
-            behind.is_some_and(|set| set.value.name() == name)
+            let backend = haproxy.postgres.as_ref();
+            backend.is_some_and(|set| set.value.name() == name)
         });
         let balancers: Vec<&HaProxy> = balancers.collect();
         let opens = |haproxy: &&HaProxy| {
-            let shares = haproxy.shares(free);
+            let shares = haproxy.connection_shares(free);
             let each = u64::from(shares.write) + u64::from(shares.read);
             each.saturating_mul(haproxy.meta.hosts().len() as u64)
         };
         let wanted: u64 = balancers.iter().map(opens).sum();
         if wanted <= u64::from(free) {
             for haproxy in balancers {
-                small_share(view, haproxy, &server, report);
+                check_small_share(view, haproxy, &server, report);
             }
             continue;
         }
-        let mut finding = BUDGET
+        let mut finding = CONNECTION_BUDGET
             .error(format!(
                 "HAProxy may open {wanted} connections to `{name}`, which allows {free}"
             ))
             .primary(
                 origin,
-                format!("{most} connections, {} of them reserved", most - free),
+                format!(
+                    "{max_connections} connections, {} of them reserved",
+                    max_connections - free
+                ),
             );
         for haproxy in &balancers {
-            let shares = haproxy.shares(free);
+            let shares = haproxy.connection_shares(free);
             finding = finding.primary(
                 haproxy.shares_origin(),
                 format!(
@@ -279,10 +295,10 @@ fn budget(view: &View<'_>, report: &mut Report) {
             )));
             continue;
         }
-        let kept = u64::from(most - free);
+        let reserved = u64::from(max_connections - free);
         report.push(finding.help(format!(
             "{}, or lower `.write_connections` and `.read_connections`",
-            more_connections(&server, wanted + kept)
+            more_connections(&server, wanted + reserved)
         )));
     }
 }

@@ -29,13 +29,13 @@ enum Source {
 
 impl Limit<'_> {
     /// What to write, so that it admits this many.
-    pub(in crate::product) fn raised_to(&self, connections: u64) -> String {
+    pub(in crate::product) fn raise_advice(&self, connections: u64) -> String {
         match &self.source {
             Source::Option(option) => {
                 format!("write `.{option}({connections})` on `{}`", self.proxy)
             }
             Source::Share { server, thirds } => {
-                let reserved = u64::from(server.connections.value - server.free);
+                let reserved = u64::from(server.connections.value - server.client_connections);
                 let all = (connections * 3).div_ceil(*thirds) * self.hosts.len() as u64 + reserved;
                 more_connections(server, all)
             }
@@ -75,19 +75,19 @@ pub(in crate::product) fn limits<'v>(view: &'v View<'_>) -> Vec<Limit<'v>> {
         };
         let Some(server) = servers
             .iter()
-            .find(|own| own.name == postgres.primary().component)
+            .find(|candidate| candidate.name == postgres.primary().component)
         else {
             continue;
         };
         let members = declared
             .get(&server.name)
-            .and_then(|own| own.group(&server.name));
+            .and_then(|candidate| candidate.group(&server.name));
         let replicas = members
             .map_or(0, |group| group.members.len() as u64)
             .saturating_sub(1)
             .max(1);
-        let shares = haproxy.shares(server.free);
-        let is_written = haproxy.write_connections.is_some() || haproxy.read_connections.is_some();
+        let shares = haproxy.connection_shares(server.client_connections);
+        let is_explicit = haproxy.write_connections.is_some() || haproxy.read_connections.is_some();
         for (endpoint, connections, option, thirds) in [
             (
                 postgres.primary(),
@@ -102,7 +102,7 @@ pub(in crate::product) fn limits<'v>(view: &'v View<'_>) -> Vec<Limit<'v>> {
                 replicas,
             ),
         ] {
-            let source = match is_written {
+            let source = match is_explicit {
                 true => Source::Option(option),
                 false => Source::Share {
                     server: server.clone(),

@@ -10,8 +10,8 @@ use crate::localization::Words;
 use crate::model::{ComponentRef as _, Encryption};
 use crate::plan::client_access::ClientRoute;
 use crate::plan::{
-    Body, ConfigDir, ConfigFile, Cost, DerivedValue, Health, Internal, PortName, Resources, Stop,
-    Symbol, Text, Tls, Workload, checked,
+    Body, ConfigDir, ConfigFile, Cost, DerivedValue, Health, PortName, Resources, Stop, Symbol,
+    Text, Tls, Workload, WorkloadInternals, checked,
 };
 use crate::product::haproxy::backend::{Backend, Server};
 use crate::product::haproxy::balanced::backends;
@@ -81,7 +81,7 @@ pub(super) fn lower(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Workload>
             max_connections,
             holds,
             is_controlled: password.is_some(),
-            session_timeout: format!("{}s", haproxy.silence().value.as_secs()),
+            session_timeout: format!("{}s", haproxy.effective_session_timeout().value.as_secs()),
             reload_grace: format!("{}s", RELOAD_GRACE.as_secs()),
             by_name: lowering.resolver().is_some(),
             postgres: haproxy
@@ -98,13 +98,15 @@ pub(super) fn lower(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Workload>
     let databases = haproxy.postgres.iter().flat_map(|_| [WRITE, READ]);
     let balanced = haproxy.balanced.iter().map(|set| set.value.name.into());
     let redis = haproxy.redis.iter().map(|set| set.value.port_name());
-    let asked = haproxy
+    let backend_names = haproxy
         .postgres
         .iter()
         .filter(|set| set.value.roles().is_some());
-    let asked = asked.map(|set| set.value.name());
-    let asked = asked.chain(haproxy.redis.iter().map(|set| set.value.redis.name()));
-    let verifies = asked.map(|store| lowering.site.encryption(store)).max();
+    let backend_names = backend_names.map(|set| set.value.name());
+    let backend_names = backend_names.chain(haproxy.redis.iter().map(|set| set.value.redis.name()));
+    let verifies = backend_names
+        .map(|store| lowering.site.encryption(store))
+        .max();
     let verifies = verifies.is_some_and(Encryption::is_served);
     vec![Workload {
         // It passes the TLS of clients on, and speaks its own only to check members.
@@ -115,7 +117,7 @@ pub(super) fn lower(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Workload>
             .to_vec(),
         env: [("HAPROXY_STATS_PASSWORD", meta.secret("stats-password"))]
             .into_iter()
-            .chain(password.map(|secret| (proxies::VARIABLE, secret)))
+            .chain(password.map(|secret| (proxies::PASSWORD_VARIABLE, secret)))
             .map(|(variable, secret)| (checked(variable), Symbol::Secret(secret).into()))
             .collect(),
         config: vec![ConfigDir {
@@ -129,7 +131,7 @@ pub(super) fn lower(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Workload>
                 hold,
             ],
         }],
-        tries: Some(
+        config_test: Some(
             ["haproxy", "-c", "-f", "/etc/haproxy/haproxy.cfg"]
                 .map(str::to_owned)
                 .to_vec(),
@@ -147,13 +149,13 @@ pub(super) fn lower(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Workload>
             .map(PortName::from)
             .chain(balanced)
             .chain(redis)
-            .chain(haproxy.nats.iter().map(|set| set.value.proxy().into()))
+            .chain(haproxy.nats.iter().map(|set| set.value.proxy_name().into()))
             .collect(),
-        unprivileged: Some((99, 99)),
-        serving: serving(haproxy, lowering),
-        internal: Internal {
-            derived: derived(haproxy, lowering),
-            ..Internal::default()
+        unprivileged_user: Some((99, 99)),
+        serving_checks: serving_checks(haproxy, lowering),
+        internal: WorkloadInternals {
+            derived_values: derived_values(haproxy, lowering),
+            ..WorkloadInternals::default()
         },
         ..lowering.workload(
             meta,
@@ -189,7 +191,7 @@ fn databases(haproxy: &HaProxy, postgres: &PostgresRef, lowering: &Lowering<'_>)
             .group()
             .map_or_default(|(group, port)| lowering.peers(group, port))
     };
-    let shares = haproxy.shares(databases.connections.unwrap_or(u32::MAX));
+    let shares = haproxy.connection_shares(databases.connections.unwrap_or(u32::MAX));
     let bind = |port: &'static str| format!("{}:{}", Symbol::OwnBind, Symbol::OwnPort(port.into()));
     let members = peers(databases);
     let role_ports = postgres.roles().map(|roles| peers(declared(roles)));
@@ -204,7 +206,7 @@ fn databases(haproxy: &HaProxy, postgres: &PostgresRef, lowering: &Lowering<'_>)
     };
     let group = databases.group().map(|(group, _)| group.to_string());
     let serving = |role: bool| -> Vec<Server> {
-        let holder = primary.holder();
+        let holder = primary.fixed_role_holder();
         members
             .iter()
             .enumerate()
@@ -231,14 +233,14 @@ fn databases(haproxy: &HaProxy, postgres: &PostgresRef, lowering: &Lowering<'_>)
         asked: postgres.roles().is_some(),
         is_timed: lowering
             .site
-            .described
+            .description
             .failover_time(postgres.name())
             .is_some(),
     }
 }
 
 /// For each instance, the command that succeeds once it routes writes to the primary.
-fn serving(haproxy: &HaProxy, lowering: &Lowering<'_>) -> BTreeMap<Name, Vec<Text>> {
+fn serving_checks(haproxy: &HaProxy, lowering: &Lowering<'_>) -> BTreeMap<Name, Vec<Text>> {
     // A server counts as active before its first check.
     const ROUTES: &str = "wget -q -T 4 -O - $0 | grep postgres_rw | grep -cE '(active_servers.*|server=.*L[47]OK..) 1$' | grep -qx 2";
     let instances = lowering.peers(&haproxy.meta.name.value, STATS).into_iter();
@@ -254,12 +256,12 @@ fn serving(haproxy: &HaProxy, lowering: &Lowering<'_>) -> BTreeMap<Name, Vec<Tex
     checks.collect()
 }
 
-fn derived(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<DerivedValue> {
-    let is_written = haproxy.write_connections.is_some() || haproxy.read_connections.is_some();
-    let postgres = haproxy.postgres.as_ref().filter(|_| !is_written);
+fn derived_values(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<DerivedValue> {
+    let is_explicit = haproxy.write_connections.is_some() || haproxy.read_connections.is_some();
+    let postgres = haproxy.postgres.as_ref().filter(|_| !is_explicit);
     let derived = postgres.and_then(|set| {
         let free = lowering.endpoint(&set.value.members())?.connections?;
-        let (shares, instances) = (haproxy.shares(free), haproxy.meta.hosts().len());
+        let (shares, instances) = (haproxy.connection_shares(free), haproxy.meta.hosts().len());
         let value = format!("{} for writes and {} for reads", shares.write, shares.read);
         let why = format!("two thirds and one third of the {free} connections that `{}` has for clients, divided among {instances} instances", set.value);
         Some(DerivedValue::new("default-server maxconn", value, why, &[]))
@@ -267,14 +269,14 @@ fn derived(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<DerivedValue> {
     Vec::from_iter(derived)
 }
 
-pub(super) fn connect(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Option<ClientRoute> {
+pub(super) fn client_route_of(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Option<ClientRoute> {
     let postgres = &haproxy.postgres.as_ref()?.value;
     let ConnectionShares { write, read } =
-        haproxy.shares(lowering.endpoint(&postgres.members())?.connections?);
+        haproxy.connection_shares(lowering.endpoint(&postgres.members())?.connections?);
     let group = &haproxy.meta.name.value;
     let (port, idle) = (
         lowering.peers(group, READ).first()?.port,
-        haproxy.silence().value,
+        haproxy.effective_session_timeout().value,
     );
     let limits = Words::new(
         format!(
@@ -284,11 +286,11 @@ pub(super) fn connect(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Option<Clie
             "**每个地址最多允许 {write} 个**通往主库的连接，其中包括集群自身服务的连接。超出的客户端等待 10 秒后被断开。端口 {port} 通往从库，每个从库最多 {read} 个连接。两个上限都随 `{postgres}` 的 `.max_connections(…)` 变化。静默 {idle} 的会话会被关闭。"
         ),
     );
-    let entrance = PrimaryProxy {
+    let primary_proxy = PrimaryProxy {
         group,
         port: WRITE,
         server: postgres.name(),
         limits,
     };
-    client_route(postgres, entrance, lowering)
+    client_route(postgres, primary_proxy, lowering)
 }

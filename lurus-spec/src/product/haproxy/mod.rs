@@ -230,7 +230,7 @@ impl HaProxy {
     /// shares, with two thirds of each share for writes. If the author set one of the two numbers, the other is the rest of
     /// the share. Both are at least 1, because HAProxy needs a connection to use a server; a rule reports a budget that is
     /// too small.
-    pub(super) fn shares(&self, connections: u32) -> ConnectionShares {
+    pub(super) fn connection_shares(&self, connections: u32) -> ConnectionShares {
         let instances = u32::try_from(self.meta.hosts().len())
             .unwrap_or(u32::MAX)
             .max(1);
@@ -246,14 +246,14 @@ impl HaProxy {
         }
     }
 
-    /// The place to blame for [`HaProxy::shares`].
+    /// The place to blame for [`HaProxy::connection_shares`].
     pub(super) fn shares_origin(&self) -> Origin {
         let declared = self.write_connections.as_ref();
         self.meta.blame(declared.or(self.read_connections.as_ref()))
     }
 
     /// How long a session may be silent, and the place to blame for it.
-    pub(super) fn silence(&self) -> Setting<Duration> {
+    pub(super) fn effective_session_timeout(&self) -> Setting<Duration> {
         self.session_timeout_or_default()
     }
 }
@@ -277,11 +277,17 @@ impl Component for HaProxy {
             (set.value.name, port)
         });
         let redis = self.redis.iter().map(|set| {
-            let led = &set.value;
-            (led.port_name(), led.port, set.origin.clone())
+            let proxied = &set.value;
+            (proxied.port_name(), proxied.port, set.origin.clone())
         });
         let nats = self.nats.iter();
-        let nats = nats.map(|set| (set.value.proxy().into(), set.value.port, set.origin.clone()));
+        let nats = nats.map(|set| {
+            (
+                set.value.proxy_name().into(),
+                set.value.port,
+                set.origin.clone(),
+            )
+        });
         let ports: Vec<_> = databases
             .chain([(STATS, self.stats_port_or_default())])
             .chain(balanced)
@@ -290,7 +296,7 @@ impl Component for HaProxy {
             .chain(nats)
             .collect();
         let instances = Group {
-            ready: Some(probe(STATS, "/healthz")),
+            readiness: Some(probe(STATS, "/healthz")),
             ..Group::new(name.clone(), place(meta, site, MEMORY, &ports))
         };
         let survival = Survival::any(
@@ -298,11 +304,11 @@ impl Component for HaProxy {
             instances.member_names(),
         );
         // A managed service has no members. A rule reports HAProxy in front of one.
-        let behind = self.postgres.iter().filter(|set| match set.value.scheme() {
+        let backends = self.postgres.iter().filter(|set| match set.value.scheme() {
             HaMode::Elected | HaMode::Declared => true,
             HaMode::Managed => false,
         });
-        let needs = behind.flat_map(|postgres| {
+        let needs = backends.flat_map(|postgres| {
             let roles = postgres.value.roles();
             [postgres.value.members()]
                 .into_iter()
@@ -331,7 +337,7 @@ impl Component for HaProxy {
         let endpoints = self.balanced.iter().map(|set| {
             let port = set.value.name;
             Endpoint {
-                behind: Some(set.value.endpoint.clone()),
+                backend: Some(set.value.endpoint.clone()),
                 ..Endpoint::new(port, "tcp", name.clone(), port, Reach::Any)
             }
         });
@@ -370,11 +376,11 @@ impl Component for HaProxy {
         if let Some(set) = &self.postgres
             && proxies::password(&set.value, site).is_some()
         {
-            proxies::admit(
+            proxies::allow_control_access(
                 &mut declaration,
                 &set.value,
                 &self.reference(),
-                [proxies::ROUTER, STATS],
+                [proxies::ROUTER_ENDPOINT, STATS],
             );
         }
         declaration
@@ -391,7 +397,9 @@ impl Component for HaProxy {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
-        details.client_routes.extend(lower::connect(self, lowering));
+        details
+            .client_routes
+            .extend(lower::client_route_of(self, lowering));
         let servers = self
             .postgres
             .as_ref()

@@ -5,7 +5,7 @@ use crate::component::monitoring::{Alert, Dashboard, Metrics, Panel, RuleGroup, 
 use crate::literal::{Duration, Name};
 use crate::product::haproxy::{HaProxy, STATS};
 use crate::product::postgres::has_replicas;
-use crate::product::postgres::monitoring::line;
+use crate::product::postgres::monitoring::time_series_panel;
 
 pub(super) fn metrics(name: &Name) -> Metrics {
     Metrics::new(
@@ -17,7 +17,7 @@ pub(super) fn metrics(name: &Name) -> Metrics {
     )
 }
 
-const WRITES: &[(&str, &str)] = &[
+const WRITE_PROXY_LABELS: &[(&str, &str)] = &[
     ("job", "$name"),
     ("instance", "a"),
     ("proxy", "postgres_rw"),
@@ -46,22 +46,22 @@ pub(super) fn rules(haproxy: &HaProxy, site: &Site<'_>) -> RuleGroup {
             ),
         ));
     let group = match &haproxy.postgres {
-        Some(postgres) => of_databases(group, has_replicas(site, &postgres.value)),
+        Some(postgres) => with_database_alerts(group, has_replicas(site, &postgres.value)),
         None => group,
     };
     let balanced = haproxy
         .balanced
         .iter()
-        .map(|set| (set.value.proxy(), &set.value.endpoint.component));
+        .map(|set| (set.value.proxy_name(), &set.value.endpoint.component));
     let nats = haproxy
         .nats
         .iter()
-        .map(|set| (set.value.proxy(), set.value.nats.name()));
-    of_connections(balanced.chain(nats).fold(group, of_members))
+        .map(|set| (set.value.proxy_name(), set.value.nats.name()));
+    with_connection_alerts(balanced.chain(nats).fold(group, no_members_alert))
 }
 
 /// The alert for an endpoint without a working member.
-fn of_members(group: RuleGroup, (proxy, component): (String, &Name)) -> RuleGroup {
+fn no_members_alert(group: RuleGroup, (proxy, component): (String, &Name)) -> RuleGroup {
     let series = |instance: &str| {
         format!("haproxy_backend_status{{$job,{instance}proxy=\"{proxy}\",state=\"UP\"}}")
     };
@@ -74,7 +74,7 @@ fn of_members(group: RuleGroup, (proxy, component): (String, &Name)) -> RuleGrou
     ];
     group.procedures(&[("HAProxyBackendDown*", "no-backend")]).alert(
         Alert::new(
-            format!("HAProxyBackendDown{}", capitals(&proxy)),
+            format!("HAProxyBackendDown{}", camel_case(&proxy)),
             Severity::Critical,
             Duration::minutes(1),
             format!("{} == 0", series("")),
@@ -91,7 +91,7 @@ fn of_members(group: RuleGroup, (proxy, component): (String, &Name)) -> RuleGrou
 }
 
 /// `RabbitAmqp` for `rabbit.amqp`, so that each endpoint behind one HAProxy has an alert name of its own.
-fn capitals(proxy: &str) -> String {
+fn camel_case(proxy: &str) -> String {
     let words = proxy.split(['.', '-']).map(|word| {
         let (first, others) = word.split_at(word.len().min(1));
         first.to_ascii_uppercase() + others
@@ -100,7 +100,7 @@ fn capitals(proxy: &str) -> String {
 }
 
 /// The limit of one instance is far below PostgreSQL's own, and light traffic forms no long queue.
-fn saturated() -> Alert {
+fn saturation_alert() -> Alert {
     let series = |metric: &str| {
         format!(
             "haproxy_server_{metric}_sessions{{$job,instance=\"a\",proxy=\"postgres_rw\",server=\"x\"}}"
@@ -113,11 +113,11 @@ fn saturated() -> Alert {
             "HAProxy {{ $labels.instance }} is at its connection limit for {{ $labels.proxy }}",
             "New connections through it wait 10 s, and then fail. Look for lock waits, and for an application that leaks connections.",
         )
-        .fires(&[(&open, "40x60"), (&max, "40x60")], WRITES)
+        .fires(&[(&open, "40x60"), (&max, "40x60")], WRITE_PROXY_LABELS)
         .silent(&[(&open, "39x60"), (&max, "40x60")])
 }
 
-fn of_databases(group: RuleGroup, has_replicas: bool) -> RuleGroup {
+fn with_database_alerts(group: RuleGroup, has_replicas: bool) -> RuleGroup {
     let backend = "haproxy_backend_status{$job,instance=\"a\",proxy=\"postgres_rw\",state=\"UP\"}";
     let server = |proxy: &str, server: &str| {
         format!(
@@ -127,7 +127,7 @@ fn of_databases(group: RuleGroup, has_replicas: bool) -> RuleGroup {
     let replica = server("postgres_ro", "x");
     let (first, second) = (server("postgres_rw", "x"), server("postgres_rw", "y"));
     let group = group
-        .alert(saturated())
+        .alert(saturation_alert())
         .alert(
             Alert::new(
                 "HAProxyNoPrimary",
@@ -140,7 +140,7 @@ fn of_databases(group: RuleGroup, has_replicas: bool) -> RuleGroup {
                 "Writes wait and then fail. During a failover this lasts less than a minute. If it lasts longer, check whether the members \
                  have elected a primary, and whether this host can reach their REST port.",
             )
-            .fires(&[(backend, "0x60")], &[WRITES, &[("state", "UP")]].concat())
+            .fires(&[(backend, "0x60")], &[WRITE_PROXY_LABELS, &[("state", "UP")]].concat())
             .silent(&[(backend, "1x60")]),
         );
     if !has_replicas {
@@ -175,12 +175,12 @@ fn of_databases(group: RuleGroup, has_replicas: bool) -> RuleGroup {
                 "HAProxy {{ $labels.instance }} finds two PostgreSQL primaries (split brain) and refuses writes",
                 "One of them is isolated and has not noticed. Find out which one holds the leader lock, and stop the other.",
             )
-            .fires(&[(&first, "1x60"), (&second, "1x60")], WRITES)
+            .fires(&[(&first, "1x60"), (&second, "1x60")], WRITE_PROXY_LABELS)
             .silent(&[(&first, "1x60"), (&second, "0x60")]),
         )
 }
 
-fn of_connections(group: RuleGroup) -> RuleGroup {
+fn with_connection_alerts(group: RuleGroup) -> RuleGroup {
     let queue = "haproxy_backend_current_queue{$job,instance=\"a\",proxy=\"postgres_rw\"}";
     let instance = [("job", "$name"), ("instance", "a")];
     let open = "haproxy_process_current_connections{$job,instance=\"a\"}";
@@ -199,7 +199,7 @@ fn of_connections(group: RuleGroup) -> RuleGroup {
                 "clients of {{ $labels.proxy }} are queued at HAProxy {{ $labels.instance }}",
                 "All connections that the database allows are in use. Look for long transactions before raising the limit.",
             )
-            .fires(&[(queue, "20x60")], WRITES)
+            .fires(&[(queue, "20x60")], WRITE_PROXY_LABELS)
             .silent(&[(queue, "2x60")]),
         )
         .alert(
@@ -227,7 +227,7 @@ fn of_connections(group: RuleGroup) -> RuleGroup {
                 "HAProxy {{ $labels.instance }} cannot connect to {{ $labels.proxy }}",
                 "A member passes its health check but refuses connections. Check its log and its number of connections.",
             )
-            .fires(&[(errors, "0+1200x60")], WRITES)
+            .fires(&[(errors, "0+1200x60")], WRITE_PROXY_LABELS)
             .silent(&[(errors, "9x60")]),
         )
 }
@@ -237,25 +237,25 @@ pub(super) fn dashboard(name: &Name) -> Dashboard {
         name,
         [
             Panel::last("Instances", Unit::UpDown, &[("up{$job}", "{{instance}}")]),
-            line(
+            time_series_panel(
                 "Healthy servers",
                 Unit::Number,
                 "sum by (instance, proxy) (haproxy_server_status{$job,state=\"UP\"})",
                 "{{instance}} {{proxy}}",
             ),
-            line(
+            time_series_panel(
                 "Sessions",
                 Unit::Number,
                 "haproxy_backend_current_sessions{$job}",
                 "{{instance}} {{proxy}}",
             ),
-            line(
+            time_series_panel(
                 "Queued clients",
                 Unit::Number,
                 "haproxy_backend_current_queue{$job}",
                 "{{instance}} {{proxy}}",
             ),
-            line(
+            time_series_panel(
                 "Sent to clients",
                 Unit::BytesPerSecond,
                 "sum by (instance, proxy) (rate(haproxy_backend_bytes_out_total{$job}[5m]))",

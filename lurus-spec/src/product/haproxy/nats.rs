@@ -11,7 +11,7 @@ use crate::product::haproxy::backend::{Backend, Server};
 use crate::product::nats::NatsRef;
 
 /// The seconds between two checks, and so also the time in which a check has to connect.
-const INTERVAL: u64 = 2;
+const CHECK_INTERVAL_SECS: u64 = 2;
 
 /// A NATS behind HAProxy.
 #[derive(Clone, Debug)]
@@ -29,7 +29,7 @@ impl fmt::Display for ProxiedNats {
 
 impl ProxiedNats {
     /// The name of the port, and of the proxy in the configuration file.
-    pub(super) fn proxy(&self) -> String {
+    pub(super) fn proxy_name(&self) -> String {
         format!("nats-{}", self.nats.name())
     }
 }
@@ -38,7 +38,7 @@ impl HaProxy {
     /// One interval, and three checks that time out a second apart; `None` if it is not in front of this NATS.
     pub(super) fn nats_delay(&self, nats: &Name) -> Option<Duration> {
         let is_behind = self.nats.iter().any(|set| set.value.nats.name() == nats);
-        is_behind.then_some(Duration::secs(4 * INTERVAL + 2))
+        is_behind.then_some(Duration::secs(4 * CHECK_INTERVAL_SECS + 2))
     }
 }
 
@@ -58,7 +58,7 @@ pub(super) fn declare(haproxy: &HaProxy, declaration: &mut Declaration) {
         declaration.fronts.push(Front {
             endpoint: set.value.nats.servers(),
             group: group.clone(),
-            port: set.value.proxy().into(),
+            port: set.value.proxy_name().into(),
         });
     }
 }
@@ -77,13 +77,13 @@ pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backen
             role_port: Some(monitor.port),
             verified: None,
         });
-        let port = Symbol::OwnPort(set.value.proxy().into());
+        let port = Symbol::OwnPort(set.value.proxy_name().into());
         Some(Backend {
-            name: set.value.proxy(),
+            name: set.value.proxy_name(),
             bind: format!("{}:{port}", Symbol::OwnBind),
             // It stays healthy during an election.
             path: Some("/healthz?js-enabled-only=true".to_owned()),
-            interval: Some(INTERVAL),
+            interval: Some(CHECK_INTERVAL_SECS),
             has_subscribers: true,
             servers: servers.collect(),
             ..Backend::default()

@@ -23,7 +23,7 @@ pub(super) fn operations(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Proc
     let described_primary = haproxy
         .postgres
         .as_ref()
-        .and_then(|set| lowering.endpoint(&set.value.primary())?.holder());
+        .and_then(|set| lowering.endpoint(&set.value.primary())?.fixed_role_holder());
     let backends = backends(haproxy, lowering);
     let backends = backends.iter().map(|backend| {
         let servers = backend.servers.iter();

@@ -26,12 +26,12 @@ impl fmt::Display for ProxiedRedis {
 
 impl ProxiedRedis {
     /// The name of the port, and of the proxy in the configuration file.
-    pub(super) fn proxy(&self) -> String {
+    pub(super) fn proxy_name(&self) -> String {
         format!("redis-{}", self.redis.name())
     }
 
     pub(super) fn port_name(&self) -> PortName {
-        self.proxy().into()
+        self.proxy_name().into()
     }
 
     /// What clients of this Redis need.
@@ -42,9 +42,9 @@ impl ProxiedRedis {
 
 pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backend> {
     let all = haproxy.redis.iter().map(|set| &set.value);
-    let backends = all.filter_map(|led| {
-        let (group, port) = lowering.endpoint(&led.redis.servers())?.group()?;
-        let clients = lowering.endpoint(&led.client())?;
+    let backends = all.filter_map(|proxied| {
+        let (group, port) = lowering.endpoint(&proxied.redis.servers())?.group()?;
+        let clients = lowering.endpoint(&proxied.client())?;
         let servers = |port: &PortName| {
             let servers = lowering.peers(group, port).into_iter();
             let servers = servers.map(|server| Server {
@@ -56,13 +56,17 @@ pub(super) fn backends(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Backen
             servers.collect()
         };
         let twins = &lowering
-            .declaration(led.redis.name())?
+            .declaration(proxied.redis.name())?
             .group(group)?
             .twin_ports;
         let twin = twins.iter().flatten().find(|other| *other != port);
         Some(Backend {
-            name: led.proxy(),
-            bind: format!("{}:{}", Symbol::OwnBind, Symbol::OwnPort(led.port_name())),
+            name: proxied.proxy_name(),
+            bind: format!(
+                "{}:{}",
+                Symbol::OwnBind,
+                Symbol::OwnPort(proxied.port_name())
+            ),
             path: None,
             host: None,
             interval: None,

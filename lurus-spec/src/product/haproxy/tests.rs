@@ -2,7 +2,9 @@
 
 use crate::compile::compile;
 use crate::component::Cluster;
-use crate::fixture::{NODES, SIX, Web, cluster, cluster_of_six, codes, file, in_pods};
+use crate::fixture::{
+    NODES, SIX_NODES, Web, cluster, cluster_of_six, codes, file, with_pods_target,
+};
 use crate::model::{Described as _, ImageRef};
 use crate::plan::{Symbol, checked};
 use crate::product::etcd::Etcd;
@@ -115,28 +117,28 @@ fn every_balancer_counts() {
 
 #[test]
 fn shares_are_equal_and_whole() {
-    let shares = haproxy().shares(182);
+    let shares = haproxy().connection_shares(182);
     assert_eq!((shares.write, shares.read), (40, 20));
-    let shares = haproxy().write_connections(55).shares(182);
+    let shares = haproxy().write_connections(55).connection_shares(182);
     assert_eq!((shares.write, shares.read), (55, 5));
-    let shares = haproxy().read_connections(50).shares(182);
+    let shares = haproxy().read_connections(50).connection_shares(182);
     assert_eq!((shares.write, shares.read), (10, 50));
-    let shares = haproxy().shares(0);
+    let shares = haproxy().connection_shares(0);
     assert_eq!((shares.write, shares.read), (1, 1));
 }
 
 /// Brokers on three hosts, and an application on others that takes one URL.
 #[test]
 fn a_client_gets_one_address_of_several_members() {
-    let mut cluster = in_pods(cluster_of_six());
-    let broker = cluster.add(Web::new("broker").on([SIX[0], SIX[1], SIX[2]]));
+    let mut cluster = with_pods_target(cluster_of_six());
+    let broker = cluster.add(Web::new("broker").on([SIX_NODES[0], SIX_NODES[1], SIX_NODES[2]]));
     let brokers = cluster.add(
         HaProxy::new("brokers")
-            .on([SIX[3], SIX[4]])
+            .on([SIX_NODES[3], SIX_NODES[4]])
             .balances(&broker, "http", 5672),
     );
     let url = brokers.url("http", "http");
-    let app = Service::new("app", ImageRef::new("app")).on([SIX[3], SIX[4]]);
+    let app = Service::new("app", ImageRef::new("app")).on([SIX_NODES[3], SIX_NODES[4]]);
     cluster.add(app.user(1000).env("BROKER_URL", url));
     let config = "hosts/node-4/config/brokers-1/haproxy/haproxy.cfg";
     let config = file(&cluster, config);

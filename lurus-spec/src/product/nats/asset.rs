@@ -22,9 +22,9 @@ pub(super) struct Asset {
     pub(super) max_bytes: Option<Size>,
     pub(super) refuses_when_full: bool,
     /// The other settings that the description decides.
-    pub(super) further: Vec<(&'static str, Node)>,
+    pub(super) extra_settings: Vec<(&'static str, Node)>,
     /// Settings that only a new stream gets.
-    pub(super) initial: Vec<(&'static str, Node)>,
+    pub(super) creation_settings: Vec<(&'static str, Node)>,
 }
 
 impl Asset {
@@ -39,9 +39,9 @@ impl Asset {
             ("subjects", seq(self.subjects.iter().map(Subject::as_str))),
             ("storage", Node::str("file")),
             ("num_replicas", Node::from(self.replicas)),
-            ("max_bytes", number(self.size().bytes())),
+            ("max_bytes", int_node(self.size().bytes())),
         ];
-        settings.extend(self.further.iter().cloned());
+        settings.extend(self.extra_settings.iter().cloned());
         settings
     }
 
@@ -51,7 +51,7 @@ impl Asset {
         let parts = [
             ("settings", map(self.settings())),
             ("defaults", seq(self.defaults.iter().copied().chain(size))),
-            ("initial", map(self.initial.clone())),
+            ("initial", map(self.creation_settings.clone())),
         ];
         map(parts).to_json().trim_end().to_owned()
     }
@@ -86,7 +86,7 @@ pub(super) fn max_age(expiry: Option<Expiry>) -> Node {
 }
 
 /// The server's duplicate window for a new stream.
-pub(super) fn default_window(expiry: Option<Expiry>) -> Duration {
+pub(super) fn default_duplicate_window(expiry: Option<Expiry>) -> Duration {
     let window = Duration::secs(120);
     let limit = expiry.and_then(Expiry::limit);
     limit.map_or(window, |age| age.min(window))
@@ -111,9 +111,9 @@ impl Nested for Expiry {
 }
 
 pub(super) fn nanoseconds(time: Duration) -> Node {
-    number(time.as_millis().saturating_mul(1_000_000))
+    int_node(time.as_millis().saturating_mul(1_000_000))
 }
 
-fn number(number: u64) -> Node {
+fn int_node(number: u64) -> Node {
     Node::Int(i64::try_from(number).unwrap_or(i64::MAX))
 }

@@ -7,7 +7,7 @@ use crate::plan::checked;
 use crate::product::nats::Nats;
 
 /// The streams and buckets of the description, and those on disk that programs create themselves, which nobody knows the size of.
-pub(super) fn data(nats: &Nats, site: &Site<'_>) -> Data {
+pub(super) fn backup_data(nats: &Nats, site: &Site<'_>) -> Data {
     let state = site.encryption(&nats.meta.name.value);
     let names = nats.stream_names();
     let mut size = Size::of_bytes(0);
@@ -18,9 +18,9 @@ pub(super) fn data(nats: &Nats, site: &Site<'_>) -> Data {
         let keys = Vec::from_iter(asset.settings().into_iter().map(|(key, _)| key));
         described.push(format!("{}:{}", asset.stream, keys.join(",")));
     }
-    let servers = EndpointRef::new(&nats.reference(), nats.direct(site));
+    let servers = EndpointRef::new(&nats.reference(), nats.direct_endpoint(site));
     let ca = state
-        .is_used()
+        .clients_use_tls()
         .then(|| (checked("NATS_AUTHORITY"), servers.clone().ca_file()));
     let mut copier = Copier {
         file: "copies.py",

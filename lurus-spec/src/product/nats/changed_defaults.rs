@@ -10,7 +10,7 @@ const SYNC: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "10s",
     after: "always",
-    keep: Cow::Borrowed(r#".sync_interval("10s")"#),
+    keep_call: Cow::Borrowed(r#".sync_interval("10s")"#),
     effect: "each message is then flushed to disk before it is acknowledged, so publishing is slower",
     needs_consent: false,
 };
@@ -21,7 +21,7 @@ const DISCARD: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "old",
     after: "new",
-    keep: Cow::Borrowed(".discard(Discard::Old)"),
+    keep_call: Cow::Borrowed(".discard(Discard::Old)"),
     effect: "a stream without `.max_bytes(…)` then rejects messages at 1GiB, instead of deleting the oldest",
     needs_consent: false,
 };
@@ -31,18 +31,18 @@ const DIRECT_READS: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "true",
     after: "false",
-    keep: Cow::Borrowed(".direct_reads(true)"),
+    keep_call: Cow::Borrowed(".direct_reads(true)"),
     effect: "reads of a bucket then see every acknowledged write, but fail in clients that have it open until they are restarted",
     needs_consent: true,
 };
 
-pub(super) fn of(nats: &Nats, cluster: &Cluster) -> Vec<ChangedDefault> {
+pub(super) fn applicable_changes(nats: &Nats, cluster: &Cluster) -> Vec<ChangedDefault> {
     let mut streams = nats.streams.iter().map(|set| &set.value);
     let mut buckets = nats.buckets.iter().map(|set| &set.value);
     let now_refuses =
         streams.any(|it| it.discard.is_none() && !it.is_queue() && it.discards() == Discard::New);
     let all = [
-        (SYNC, !cluster.may_lose(&nats.meta)),
+        (SYNC, !cluster.may_lose_data(&nats.meta)),
         (DISCARD, now_refuses),
         (DIRECT_READS, buckets.any(|it| it.direct_reads.is_none())),
     ];

@@ -48,7 +48,7 @@ restarts, and is killed again while it catches up.
 
 Raise `.memory(…)`, lower `.max_memory_store(…)`, or remove `.memory`: the limit is then 512 MiB above the store.",
     source: "nats-server v2.10: the limit counts stored bytes only; a server with JetStream and no streams uses 20 to 60 MiB, under load 256 MiB and more",
-    check: Check::Described(memory_is_enough),
+    check: Check::Described(check_memory),
 };
 
 const STREAMS_FIT: Rule = Rule {
@@ -70,7 +70,7 @@ between 64 KiB and 8 MiB.
 A key-value bucket counts as a stream, and keeps 1 to 64 values of each key. A full work queue or interest stream with \
 `Discard::Old` deletes messages that have not been read.",
     source: "nats-server v2.10, server/stream.go StreamMaxReplicas = 5; server/jetstream_cluster.go selectPeerGroup",
-    check: Check::Described(streams_fit),
+    check: Check::Described(check_streams_fit),
 };
 
 const LAME_DUCK_IS_LONG_ENOUGH: Rule = Rule {
@@ -81,7 +81,7 @@ const LAME_DUCK_IS_LONG_ENOUGH: Rule = Rule {
 the clients do not all reconnect to other servers at once. With less than 30 seconds, the server rejects its configuration \
 and does not start. A server without clients stops at once, however long this time is.",
     source: "observed: `nats-server -t` of 2.10: invalid lame_duck_duration of 20s, minimum is 30 seconds",
-    check: Check::Described(lame_duck_is_long_enough),
+    check: Check::Described(check_lame_duck),
 };
 
 const TIMES_AGREE: Rule = Rule {
@@ -93,7 +93,7 @@ stream whose window is longer than its `max_age`. It also rejects a stream where
 is 2 minutes unless set, or the `max_age` if that is shorter. All IDs in the window are kept in memory: with \
 more than a day, a busy stream can exhaust it.",
     source: "nats-server v2.10, server/stream.go, checkStreamCfg",
-    check: Check::Described(times_agree),
+    check: Check::Described(check_durations),
 };
 
 /// Memory that a server needs in addition to its in-memory streams.
@@ -106,16 +106,16 @@ pub(super) const MAX_REPLICAS: u32 = 5;
 const MAX_HISTORY: u32 = 64;
 
 /// The range of `max_payload`. With less, the server's own API messages do not fit; above it, the server warns of poor performance.
-const PAYLOADS: [Size; 2] = [Size::of_bytes(64 * 1024), Size::mib(8)];
+const PAYLOAD_RANGE: [Size; 2] = [Size::of_bytes(64 * 1024), Size::mib(8)];
 
 /// The longest time whose message ids fit into the memory of a busy server.
 const MAX_DUPLICATE_WINDOW: Duration = Duration::secs(24 * 60 * 60);
 
 /// The shortest lame duck time that a server accepts.
-const SHORTEST_LAME_DUCK: Duration = Duration::secs(30);
+const MIN_LAME_DUCK: Duration = Duration::secs(30);
 
 /// The shortest time that a stream may keep messages or remember their ids.
-const SHORTEST_MEMORY: Duration = Duration::millis(100);
+const MIN_RETENTION: Duration = Duration::millis(100);
 
 fn check_unique_streams(view: &View<'_>, report: &mut Report) {
     for (nats, _) in view.all::<Nats>() {
@@ -123,14 +123,16 @@ fn check_unique_streams(view: &View<'_>, report: &mut Report) {
         let (mut names, mut subjects) = (BTreeMap::new(), SubjectTree::new());
         for (at, second) in assets.iter().enumerate() {
             let namesake = *names.entry(&second.value.stream).or_insert(at);
-            let own = second.value.subjects.iter();
-            let overlap = own.filter_map(|one| subjects.first_overlap(one)).min();
+            let own_subjects = second.value.subjects.iter();
+            let overlap = own_subjects
+                .filter_map(|one| subjects.first_overlap(one))
+                .min();
             let first = if namesake < at {
                 Some(namesake)
             } else {
                 overlap
             };
-            report.extend(first.and_then(|first| meeting(&assets[first], second)));
+            report.extend(first.and_then(|first| overlap_finding(&assets[first], second)));
             for subject in &second.value.subjects {
                 subjects.insert(subject, at);
             }
@@ -198,7 +200,7 @@ fn reserved_name(Setting { value, origin }: &Setting<Stream>) -> Option<Diagnost
     Some(finding.help(help))
 }
 
-fn meeting(first: &Setting<Asset>, second: &Setting<Asset>) -> Option<Diagnostic> {
+fn overlap_finding(first: &Setting<Asset>, second: &Setting<Asset>) -> Option<Diagnostic> {
     let (one, other) = (&first.value, &second.value);
     if one.stream == other.stream && other.kind == "bucket" {
         return Some(
@@ -219,12 +221,12 @@ fn meeting(first: &Setting<Asset>, second: &Setting<Asset>) -> Option<Diagnostic
                 .help("rename one of them, or write one stream with the subjects of both"),
         );
     }
-    let (mine, other_subject) = one.subjects.iter().find_map(|mine| {
+    let (own_subject, other_subject) = one.subjects.iter().find_map(|own_subject| {
         let other_subject = other
             .subjects
             .iter()
-            .find(|other_subject| mine.meets(other_subject))?;
-        Some((mine, other_subject))
+            .find(|other_subject| own_subject.overlaps(other_subject))?;
+        Some((own_subject, other_subject))
     })?;
     Some(
         UNIQUE_STREAMS
@@ -238,13 +240,13 @@ fn meeting(first: &Setting<Asset>, second: &Setting<Asset>) -> Option<Diagnostic
             )
             .primary(
                 first.origin.clone(),
-                format!("`{}` captures `{mine}`", one.name),
+                format!("`{}` captures `{own_subject}`", one.name),
             )
             .help("write `.subject(\"…\")` with subjects that no other stream uses"),
     )
 }
 
-fn memory_is_enough(view: &View<'_>, report: &mut Report) {
+fn check_memory(view: &View<'_>, report: &mut Report) {
     for (nats, _) in view.all::<Nats>() {
         let name = &nats.meta.name.value;
         let limit = nats.meta.memory_or(nats.default_memory());
@@ -277,7 +279,7 @@ fn memory_is_enough(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn streams_fit(view: &View<'_>, report: &mut Report) {
+fn check_streams_fit(view: &View<'_>, report: &mut Report) {
     for (nats, declaration) in view.all::<Nats>() {
         let name = &nats.meta.name.value;
         let servers = declaration
@@ -285,7 +287,7 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
             .map_or(0, |group| group.members.len());
         let store = nats.max_file_store_or_default().value;
         let (largest, set_at) = nats.max_payload_or_default().into_parts();
-        let [least, most] = PAYLOADS;
+        let [least, most] = PAYLOAD_RANGE;
         if !(least..=most).contains(&largest) {
             report.push(
                 STREAMS_FIT
@@ -338,7 +340,7 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
                         .help("write `.replicas(3)`"),
                 );
             } else if !fits && servers > 0 {
-                let on = nats.meta.blame(nats.meta.on.as_ref());
+                let placement_origin = nats.meta.blame(nats.meta.on.as_ref());
                 report.push(
                     STREAMS_FIT
                         .error(format!(
@@ -348,7 +350,7 @@ fn streams_fit(view: &View<'_>, report: &mut Report) {
                             origin.clone(),
                             format!("{copies} replicas need {copies} servers"),
                         )
-                        .primary(on, format!("{servers} servers"))
+                        .primary(placement_origin, format!("{servers} servers"))
                         .help(format!(
                             "name {copies} hosts in `.on(…)`, or write `.replicas(1)` on the {kind}"
                         )),
@@ -417,10 +419,10 @@ fn check_limits(nats: &Nats, report: &mut Report) {
     }
 }
 
-fn lame_duck_is_long_enough(view: &View<'_>, report: &mut Report) {
+fn check_lame_duck(view: &View<'_>, report: &mut Report) {
     for (nats, _) in view.all::<Nats>() {
         if let Some(set) = &nats.lame_duck
-            && set.value < SHORTEST_LAME_DUCK
+            && set.value < MIN_LAME_DUCK
         {
             let name = &nats.meta.name.value;
             report.push(
@@ -431,7 +433,7 @@ fn lame_duck_is_long_enough(view: &View<'_>, report: &mut Report) {
                     ))
                     .primary(
                         set.origin.clone(),
-                        format!("the server requires at least {SHORTEST_LAME_DUCK}"),
+                        format!("the server requires at least {MIN_LAME_DUCK}"),
                     )
                     .help("write `.lame_duck(\"30s\")`, or remove it"),
             );
@@ -439,17 +441,17 @@ fn lame_duck_is_long_enough(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn times_agree(view: &View<'_>, report: &mut Report) {
+fn check_durations(view: &View<'_>, report: &mut Report) {
     for (nats, _) in view.all::<Nats>() {
         for Setting { value, origin } in &nats.buckets {
             let ttl = value.expiry.and_then(Expiry::limit);
-            if ttl.is_some_and(|ttl| ttl < SHORTEST_MEMORY) {
+            if ttl.is_some_and(|ttl| ttl < MIN_RETENTION) {
                 report.push(
                     TIMES_AGREE
                         .error(format!("the TTL of bucket `{}` is too short", value.name))
                         .primary(
                             origin.clone(),
-                            format!("the server requires at least {SHORTEST_MEMORY}"),
+                            format!("the server requires at least {MIN_RETENTION}"),
                         )
                         .help("write `.ttl(\"1s\")`, or leave it out"),
                 );
@@ -458,14 +460,12 @@ fn times_agree(view: &View<'_>, report: &mut Report) {
         for Setting { value, origin } in &nats.streams {
             let window = value.window();
             let age = value.expiry.and_then(Expiry::limit);
-            let refusal = if window < SHORTEST_MEMORY && value.duplicate_window.is_some() {
+            let refusal = if window < MIN_RETENTION && value.duplicate_window.is_some() {
                 format!(
-                    "its duplicate window is {window}; the server requires at least {SHORTEST_MEMORY}"
+                    "its duplicate window is {window}; the server requires at least {MIN_RETENTION}"
                 )
-            } else if let Some(age) = age.filter(|age| *age < SHORTEST_MEMORY) {
-                format!(
-                    "it keeps messages for {age}; the server requires at least {SHORTEST_MEMORY}"
-                )
+            } else if let Some(age) = age.filter(|age| *age < MIN_RETENTION) {
+                format!("it keeps messages for {age}; the server requires at least {MIN_RETENTION}")
             } else if let Some(age) = age.filter(|age| *age < window) {
                 format!("it keeps messages for {age}, but its duplicate window is {window}")
             } else {

@@ -5,9 +5,9 @@ use crate::literal::{Duration, Image, Size};
 use crate::model::{ChangeCost, OptionCost};
 use crate::product::nats::Subject;
 
-const GROWS: ChangeCost = ChangeCost {
+const SCALE_UP_COST: ChangeCost = ChangeCost {
     cost: OptionCost::Recreate,
-    told: Some(
+    warning: Some(
         "the server restarts as the first of a cluster, and keeps the streams on its disk; this needs NATS 2.12 or later",
     ),
 };
@@ -15,7 +15,7 @@ const GROWS: ChangeCost = ChangeCost {
 const LEAVES_ITS_HOST: &str = "the only server has the only copy of the streams; \
     keep its host first in `.on([…])` while you add the others, and move it in a later change";
 
-const SHRINKS: &str = "NATS starts empty after a change from a cluster to one server; to keep its streams, \
+const SCALE_DOWN_WARNING: &str = "NATS starts empty after a change from a cluster to one server; to keep its streams, \
     stop their clients, run `cargo xtask backup` before this change, deploy it, \
     and load that backup with `cargo xtask restore CLUSTER STORE --to TIME`";
 
@@ -27,12 +27,12 @@ pub(super) fn change_cost(
     let (before, after) = before.zip(after)?;
     let explanation = match option {
         "on" => match (before.split_once(", "), after.split_once(", ")) {
-            (Some(_), None) => Some(SHRINKS),
+            (Some(_), None) => Some(SCALE_DOWN_WARNING),
             (None, Some((first, _))) if first != before => Some(LEAVES_ITS_HOST),
-            (None, Some(_)) => return Some(GROWS),
+            (None, Some(_)) => return Some(SCALE_UP_COST),
             _ => return None,
         },
-        "stream" | "bucket" => danger(
+        "stream" | "bucket" => data_loss_reason(
             &RecordedAsset::parse(before)?,
             &RecordedAsset::parse(after)?,
         ),
@@ -44,7 +44,7 @@ pub(super) fn change_cost(
     };
     Some(ChangeCost {
         cost,
-        told: explanation,
+        warning: explanation,
     })
 }
 
@@ -61,10 +61,10 @@ pub(super) fn change_cost_before_2_12(
     let cost = change_cost(option, before, after)?;
     let explanation = "before NATS 2.12, the new servers would erase the streams, so the first refuses to start; \
         pin a later image, and deploy that before you add servers";
-    Some(match cost == GROWS {
+    Some(match cost == SCALE_UP_COST {
         true => ChangeCost {
             cost: OptionCost::DataDanger,
-            told: Some(explanation),
+            warning: Some(explanation),
         },
         false => cost,
     })
@@ -92,33 +92,35 @@ impl<'t> RecordedAsset<'t> {
         })
     }
 
-    fn after(&self, prefix: &str) -> Option<&'t str> {
+    fn detail_after(&self, prefix: &str) -> Option<&'t str> {
         let mut details = self.optional.iter();
         details.find_map(|detail| detail.strip_prefix(prefix))
     }
 
     fn max_age(&self) -> Option<Duration> {
-        self.after("for ")?.parse().ok()
+        self.detail_after("for ")?.parse().ok()
     }
 
     fn history(&self) -> u32 {
-        let written = self.after("history ").and_then(|text| text.parse().ok());
-        written.unwrap_or(1)
+        let configured = self
+            .detail_after("history ")
+            .and_then(|text| text.parse().ok());
+        configured.unwrap_or(1)
     }
 
     /// Whether it deletes its oldest messages when it is full. A bucket has no subjects here, and never does.
-    fn drops(&self) -> bool {
-        let is_log = !self.subjects.is_empty() && self.after("until ").is_none();
-        self.has("drops when full") || is_log && !self.has("refuses when full")
+    fn discards_old(&self) -> bool {
+        let is_log = !self.subjects.is_empty() && self.detail_after("until ").is_none();
+        self.has_detail("drops when full") || is_log && !self.has_detail("refuses when full")
     }
 
-    fn has(&self, detail: &str) -> bool {
+    fn has_detail(&self, detail: &str) -> bool {
         self.optional.contains(&detail)
     }
 }
 
 /// How the change loses messages, if it does.
-fn danger(old: &RecordedAsset<'_>, new: &RecordedAsset<'_>) -> Option<&'static str> {
+fn data_loss_reason(old: &RecordedAsset<'_>, new: &RecordedAsset<'_>) -> Option<&'static str> {
     let is_captured = |subject| new.subjects.iter().any(|wider| wider.covers(subject));
     let is_shorter = |age| old.max_age().is_none_or(|before| age < before);
     let dangers = [
@@ -129,7 +131,7 @@ fn danger(old: &RecordedAsset<'_>, new: &RecordedAsset<'_>) -> Option<&'static s
             "messages beyond the new limit are deleted at once",
         ),
         (
-            old.after("until ") != new.after("until "),
+            old.detail_after("until ") != new.detail_after("until "),
             "another retention policy may delete messages at once, and the servers refuse a change to or from a work queue",
         ),
         (
@@ -137,7 +139,7 @@ fn danger(old: &RecordedAsset<'_>, new: &RecordedAsset<'_>) -> Option<&'static s
             "messages to the subjects that it loses are no longer stored",
         ),
         (
-            old.has("refuses when full") && new.drops(),
+            old.has_detail("refuses when full") && new.discards_old(),
             "when it is full, it deletes its oldest messages; with `.discard(Discard::New)`, it goes on rejecting new ones",
         ),
         (
@@ -155,8 +157,9 @@ mod tests {
     use crate::product::nats::{Discard, KeyValue, Retention, Stream};
 
     fn is_danger(option: &str, before: &impl ToString, after: &impl ToString) -> bool {
-        let priced = change_cost(option, Some(&before.to_string()), Some(&after.to_string()));
-        priced.unwrap().cost == OptionCost::DataDanger
+        let computed_cost =
+            change_cost(option, Some(&before.to_string()), Some(&after.to_string()));
+        computed_cost.unwrap().cost == OptionCost::DataDanger
     }
 
     #[test]

@@ -8,10 +8,10 @@ use crate::model::{FailureDomain, Loss};
 use crate::plan::{DriftCheck, Text};
 use crate::product::common::inline_script;
 use crate::product::nats::check::MAX_REPLICAS;
-use crate::product::nats::{ANSWERS, Nats, SETTINGS};
+use crate::product::nats::{Nats, SETTINGS_SCRIPT, SHELL_FUNCTIONS};
 
 /// Asks any server.
-pub(super) fn comparisons(nats: &Nats, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+pub(super) fn drift_checks(nats: &Nats, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
     let (assets, replicas) = (nats.assets(), needed_replicas(nats, &lowering.site));
     if assets.is_empty() && replicas <= 1 {
         return Vec::new();
@@ -22,7 +22,7 @@ pub(super) fn comparisons(nats: &Nats, lowering: &Lowering<'_>) -> Vec<DriftChec
     for asset in assets {
         arguments.push(asset.value.to_json().lines().map(str::trim).collect());
     }
-    let script = [ANSWERS, SETTINGS, include_str!("compare.sh")].concat();
+    let script = [SHELL_FUNCTIONS, SETTINGS_SCRIPT, include_str!("compare.sh")].concat();
     let command = inline_script(&script, arguments);
     vec![DriftCheck {
         what: Words::new("streams", "流（stream）"),
@@ -33,7 +33,7 @@ pub(super) fn comparisons(nats: &Nats, lowering: &Lowering<'_>) -> Vec<DriftChec
 
 /// The replicas with which a stream keeps its majority in every claimed loss, wherever the servers place them.
 fn needed_replicas(nats: &Nats, site: &Site<'_>) -> usize {
-    let claims = site.described.survives.iter().map(|claim| &claim.value);
+    let claims = site.description.survives.iter().map(|claim| &claim.value);
     let claims = claims.filter(|loss| !loss.except.contains(&nats.meta.name.value));
     let lost = claims.map(|loss| lost_servers(nats, site, loss)).max();
     let max = nats.meta.hosts().len().min(MAX_REPLICAS as usize);
@@ -49,7 +49,7 @@ fn lost_servers(nats: &Nats, site: &Site<'_>, loss: &Loss) -> usize {
             FailureDomain::Host => Some(host.name.to_string()),
             FailureDomain::Zone => host.zone.as_ref().map(ToString::to_string),
         };
-        if loss.named.is_none() || loss.named == domain {
+        if loss.named_domain.is_none() || loss.named_domain == domain {
             *servers.entry(domain).or_default() += 1;
         }
     }

@@ -7,7 +7,7 @@ use crate::literal::{Duration, Input, LiteralError, Size, literal};
 use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Refused, accept, accept_corrected};
 use crate::plan::checked;
-use crate::product::nats::asset::{Asset, Expiry, default_window, max_age, nanoseconds};
+use crate::product::nats::asset::{Asset, Expiry, default_duplicate_window, max_age, nanoseconds};
 use crate::product::nats::stream::is_word;
 use crate::report::Origin;
 use crate::yaml::Node;
@@ -127,7 +127,10 @@ impl KeyValue {
                 Node::from(self.history.unwrap_or(1)),
             ),
             ("max_age", max_age(self.expiry)),
-            ("duplicate_window", nanoseconds(default_window(self.expiry))),
+            (
+                "duplicate_window",
+                nanoseconds(default_duplicate_window(self.expiry)),
+            ),
             ("allow_direct", Node::Bool(self.direct_reads == Some(true))),
         ];
         // The server refuses to turn it off.
@@ -144,8 +147,8 @@ impl KeyValue {
             replicas: self.replicas,
             max_bytes: self.max_bytes,
             refuses_when_full: true,
-            further,
-            initial: vec![
+            extra_settings: further,
+            creation_settings: vec![
                 ("allow_rollup_hdrs", Node::Bool(true)),
                 ("deny_delete", Node::Bool(true)),
             ],
@@ -185,7 +188,7 @@ impl Nested for KeyValue {
         leaves.optional("max_bytes", max_bytes);
         leaves.optional("history", history);
         if let Some(expiry) = expiry {
-            leaves.within("ttl", &|leaves| expiry.leaves(leaves));
+            leaves.add_nested("ttl", &|leaves| expiry.leaves(leaves));
         }
         leaves.flag("per_key_ttl", *per_key_ttl);
         leaves.optional("direct_reads", direct_reads);

@@ -22,12 +22,12 @@ fn describe_bucket(removed: &str, _: &[&str]) -> String {
 }
 
 fn describe_stream(removed: &str, described: &[&str]) -> String {
-    let (name, subjects) = parts(removed);
+    let (name, subjects) = parse_stream(removed);
     let delete = format!("`sh /etc/nats/ask.sh app '$JS.API.STREAM.DELETE.{name}'` on a server");
-    let others = described.iter().map(|other| parts(other));
+    let others = described.iter().map(|other| parse_stream(other));
     let mut refused = others.filter(|(_, others)| {
         let mut all = subjects.iter();
-        all.any(|subject| others.iter().any(|other| subject.meets(other)))
+        all.any(|subject| others.iter().any(|other| subject.overlaps(other)))
     });
     match refused.next() {
         Some((other, _)) => format!(
@@ -38,7 +38,7 @@ fn describe_stream(removed: &str, described: &[&str]) -> String {
 }
 
 /// The name and the subjects of a stream, from `USAGE (usage.>, 3 replicas, 1GiB)`.
-fn parts(stream: &str) -> (&str, Vec<Subject>) {
+fn parse_stream(stream: &str) -> (&str, Vec<Subject>) {
     let NamedValue { name, details } = NamedValue::parse(stream);
     let subjects = details.iter().map_while(|word| word.parse().ok());
     (name, subjects.collect())
@@ -52,15 +52,15 @@ mod tests {
     #[test]
     fn a_stream_that_stays_refuses_one_with_its_messages() {
         let usage = Stream::new("USAGE").to_string();
-        let said = |stream: Stream| {
+        let advice_for = |stream: Stream| {
             describe_stream(
                 &usage,
                 &["OTHER (other.>, 3 replicas, 1GiB)", &stream.to_string()],
             )
         };
-        let refused = said(Stream::new("METERING").subject("usage.*.done"));
+        let refused = advice_for(Stream::new("METERING").subject("usage.*.done"));
         assert!(refused.contains("the servers reject METERING"), "{refused}");
-        let beside = said(Stream::new("METERING"));
+        let beside = advice_for(Stream::new("METERING"));
         assert!(
             beside.contains("until you run `sh /etc/nats/ask.sh"),
             "{beside}"

@@ -4,18 +4,19 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use crate::component::monitoring::{EXPORTED, exporter_resources};
+use crate::component::monitoring::{METRICS_PORT_NAME, exporter_resources};
 use crate::component::{Lowering, TASK_MEMORY};
 use crate::literal::{Duration, EnvName, Size};
 use crate::localization::Words;
 use crate::model::Encryption;
 use crate::plan::{
-    Body, ClientAccess, ConfigDir, ConfigFile, Cost, Handshake, Health, Internal, Kind,
-    MemberSteps, Resizing, Resources, Stop, Symbol, Text, Volume, Workload, checked,
+    Body, ClientAccess, ConfigDir, ConfigFile, Cost, Handshake, Health, Kind, MemberSteps,
+    Resizing, Resources, Stop, Symbol, Text, Volume, Workload, WorkloadInternals, checked,
 };
 use crate::product::common::{inline_script, probe};
 use crate::product::nats::{
-    ANSWERS, CLIENT, CONNECTIONS, MONITOR, Nats, ROUTE, SETTINGS, STORE, membership, tls,
+    CLIENT, MAX_CONNECTIONS, MONITOR, Nats, ROUTE, SETTINGS_SCRIPT, SHELL_FUNCTIONS, STORE_DIR,
+    membership, tls,
 };
 use crate::template;
 
@@ -45,7 +46,7 @@ pub(super) struct Configuration {
 }
 
 /// Seconds that JetStream of a server has to join its leader while the server reaches a majority. After that it restarts.
-pub(super) const TIMEOUT: u32 = 60;
+pub(super) const JOIN_TIMEOUT_SECS: u32 = 60;
 
 /// The data for `start.sh.hbs`.
 #[derive(Debug, Serialize)]
@@ -74,11 +75,11 @@ impl Start {
             monitor_port: Symbol::OwnPort(MONITOR.into()).token(),
             apart: ISOLATION_TIMEOUT,
             delay: format!("$((({} - 1) * {ISOLATION_TIMEOUT}))", Symbol::OwnIndex),
-            patience: TIMEOUT,
+            patience: JOIN_TIMEOUT_SECS,
             round: 7,
             server_name: Symbol::OwnName.token(),
             others: servers / 2,
-            store: STORE,
+            store: STORE_DIR,
         }
     }
 }
@@ -124,9 +125,9 @@ const LAME_DUCK_GRACE: Duration = Duration::secs(10);
 const USER: &str = "1000:1000";
 
 pub(super) fn lower(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Workload> {
-    let mut workloads = vec![servers(nats, lowering)];
+    let mut workloads = vec![server_workload(nats, lowering)];
     if !nats.assets().is_empty() {
-        workloads.push(streams(nats, lowering));
+        workloads.push(streams_task(nats, lowering));
     }
     if lowering.site.monitored {
         workloads.push(exporter(nats, lowering));
@@ -134,7 +135,7 @@ pub(super) fn lower(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Workload> {
     workloads
 }
 
-fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
+fn server_workload(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
     let name = &nats.meta.name.value;
     let password = |suffix| Symbol::Secret(nats.meta.secret(suffix)).token();
     let route = password("route-password");
@@ -142,13 +143,13 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
     let mut env: BTreeMap<EnvName, Text> = BTreeMap::from([
         (
             checked("NATS_APP_PASSWORD"),
-            quoted(&password("app-password")),
+            quote_value(&password("app-password")),
         ),
         (
             checked("NATS_SYS_PASSWORD"),
-            quoted(&password("sys-password")),
+            quote_value(&password("sys-password")),
         ),
-        (checked("NATS_ROUTE_PASSWORD"), quoted(&route)),
+        (checked("NATS_ROUTE_PASSWORD"), quote_value(&route)),
         (
             // Makes the Go runtime free memory earlier, before the server reaches the limit at which it is killed.
             checked("GOMEMLIMIT"),
@@ -160,7 +161,7 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
     for (index, peer) in (1..).zip(peers.unwrap_or_default()) {
         let variable = format!("NATS_ROUTE_{index}");
         let url = format!("nats://route:{route}@{peer}");
-        env.insert(checked(&variable), quoted(&url));
+        env.insert(checked(&variable), quote_value(&url));
         routes.push(variable);
     }
     let cluster = format!("{}-{name}", lowering.site.cluster);
@@ -168,15 +169,21 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
     let state = lowering.site.encryption(name);
     let configuration = Configuration {
         is_proxied: nats.is_proxied(&lowering.site),
-        ..configuration(nats, cluster, routes, state, nats.unflushed(&lowering.site))
+        ..configuration(
+            nats,
+            cluster,
+            routes,
+            state,
+            nats.unsynced_window(&lowering.site),
+        )
     };
     let reloads = configuration.tls.iter().map(|served| ConfigFile {
         cost: Cost::Nothing,
-        ..file("tls.sh", include_str!("tls.sh.hbs"), served)
+        ..startup_file("tls.sh", include_str!("tls.sh.hbs"), served)
     });
     let temporary_login = super::rotation::temporary_login(nats, lowering).map(|_| ConfigFile {
         cost: Cost::Nothing,
-        ..file(
+        ..startup_file(
             "temporary-login.sh",
             include_str!("temporary-login.sh.hbs"),
             &start,
@@ -195,12 +202,12 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
         config: vec![ConfigDir {
             mount: checked("/etc/nats"),
             files: [
-                file("nats.conf", include_str!("nats.conf.hbs"), &configuration),
-                file("start.sh", include_str!("start.sh.hbs"), &start),
+                startup_file("nats.conf", include_str!("nats.conf.hbs"), &configuration),
+                startup_file("start.sh", include_str!("start.sh.hbs"), &start),
                 // Scripts that are read again each time they run.
                 ConfigFile {
                     cost: Cost::Nothing,
-                    ..file(
+                    ..startup_file(
                         "ask.sh",
                         include_str!("ask.sh.hbs"),
                         &RequestScript::local(state),
@@ -208,30 +215,30 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
                 },
                 ConfigFile {
                     cost: Cost::Nothing,
-                    ..file("route.sh", include_str!("route.sh.hbs"), &start)
+                    ..startup_file("route.sh", include_str!("route.sh.hbs"), &start)
                 },
                 ConfigFile {
                     cost: Cost::Nothing,
-                    ..file("check.sh", include_str!("check.sh.hbs"), &start)
+                    ..startup_file("check.sh", include_str!("check.sh.hbs"), &start)
                 },
-                functions("answers.sh", ANSWERS),
-                functions("settings.sh", SETTINGS),
+                shell_library("answers.sh", SHELL_FUNCTIONS),
+                shell_library("settings.sh", SETTINGS_SCRIPT),
             ]
             .into_iter()
-            .chain(membership::reseed(nats, lowering))
+            .chain(membership::reseed_script(nats, lowering))
             .chain(reloads)
             .chain(temporary_login)
             .collect(),
         }],
         tls: (lowering.certified(name, reload.clone(), reload)).map(|mut tls| {
-            if let Some(serves) = &mut tls.serves {
-                serves.advertises = true;
+            if let Some(serves) = &mut tls.server_certificate {
+                serves.advertises_peers = true;
             }
-            tls.also_on(CLIENT, Handshake::AfterGreeting)
+            tls.with_extra_port(CLIENT, Handshake::AfterGreeting)
         }),
         volumes: vec![Volume {
             name: "data",
-            mount: checked(STORE),
+            mount: checked(STORE_DIR),
             // The limit counts messages only. Indices and files that are being rewritten need a quarter more.
             size: Size::of_bytes(store.bytes() / 4).saturating_add(store),
         }],
@@ -240,7 +247,7 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
             Duration::secs(60),
         )),
         // With this query, a server that waits for the others does not count as stuck.
-        live: Some(probe(MONITOR, "/healthz?js-enabled-only=true")),
+        liveness: Some(probe(MONITOR, "/healthz?js-enabled-only=true")),
         stop: Stop {
             // Starts lame duck mode: clients move to other servers before this one stops.
             signal: Some("SIGUSR2"),
@@ -256,14 +263,14 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
                     "remove each from JetStream before it stops, one at a time, so that its stream replicas move to other servers: `sh /etc/nats/ask.sh sys '$JS.API.SERVER.REMOVE' '{\"peer\":\"NAME\"}'`",
                     "在停止之前，逐个将其移出 JetStream，让其他服务器接收它的流副本：`sh /etc/nats/ask.sh sys '$JS.API.SERVER.REMOVE' '{\"peer\":\"NAME\"}'`",
                 ),
-                most: None,
+                limit: None,
             },
         }),
         membership: membership::contract(nats, lowering),
         status: Some(super::health::status(nats)),
-        internal: Internal {
-            startup_check: Some(caught_up()),
-            ..Internal::default()
+        internal: WorkloadInternals {
+            startup_check: Some(caught_up_check()),
+            ..WorkloadInternals::default()
         },
         ..lowering.workload(
             &nats.meta,
@@ -274,7 +281,7 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
             ),
             Resources {
                 // Besides clients, a server opens files of its streams.
-                open_files: CONNECTIONS + 6_384,
+                open_files: MAX_CONNECTIONS + 6_384,
                 ..limits
             },
         )
@@ -282,13 +289,13 @@ fn servers(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
 }
 
 /// A file that is read when its program starts.
-fn file(name: &'static str, template: &str, data: &impl Serialize) -> ConfigFile {
+fn startup_file(name: &'static str, template: &str, data: &impl Serialize) -> ConfigFile {
     let text = template::render(name, template, data);
     ConfigFile::new(name, Body::Lines(text.into()), Cost::Restart)
 }
 
 /// A file of shell functions, which scripts read each time they run.
-fn functions(name: &'static str, text: &str) -> ConfigFile {
+fn shell_library(name: &'static str, text: &str) -> ConfigFile {
     ConfigFile::new(name, Body::Lines(Text::literal(text)), Cost::Nothing)
 }
 
@@ -302,7 +309,7 @@ fn exporter(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
             "-healthz".to_owned(),
             "-jsz=all".to_owned(),
             format!("-addr={}", Symbol::OwnBind),
-            format!("-port={}", Symbol::OwnPort(EXPORTED.into())),
+            format!("-port={}", Symbol::OwnPort(METRICS_PORT_NAME.into())),
             format!("http://{server}"),
         ]
         .map(Text::from)
@@ -336,21 +343,21 @@ pub(super) fn configuration(
         monitor_port: Symbol::OwnPort(MONITOR.into()).token(),
         host: Symbol::OwnHost.token(),
         cluster,
-        connections: CONNECTIONS,
-        store: STORE.to_owned(),
+        connections: MAX_CONNECTIONS,
+        store: STORE_DIR.to_owned(),
         max_memory_store: nats.max_memory_store_or_default().value.bytes(),
         max_payload: nats.max_payload_or_default().value.bytes(),
         max_file_store: nats.max_file_store_or_default().value.bytes(),
-        sync_interval: unflushed.map_or_else(|| "always".to_owned(), time),
-        lame_duck: time(nats.lame_duck_or_default().value),
-        lame_duck_grace: time(LAME_DUCK_GRACE),
+        sync_interval: unflushed.map_or_else(|| "always".to_owned(), format_duration),
+        lame_duck: format_duration(nats.lame_duck_or_default().value),
+        lame_duck_grace: format_duration(LAME_DUCK_GRACE),
         routes,
         is_proxied: false,
         tls: tls::TlsSettings::of(state),
     }
 }
 
-fn streams(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
+fn streams_task(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
     let servers = lowering.peers(&nats.meta.name.value, CLIENT);
     let servers: Vec<String> = servers.iter().map(ToString::to_string).collect();
     let streams = nats.assets().into_iter().map(|asset| TaskStream {
@@ -378,16 +385,16 @@ fn streams(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
         config: vec![ConfigDir {
             mount: checked("/etc/nats"),
             files: vec![
-                file("streams.sh", include_str!("streams.sh.hbs"), &task),
-                functions("answers.sh", ANSWERS),
-                functions("settings.sh", SETTINGS),
+                startup_file("streams.sh", include_str!("streams.sh.hbs"), &task),
+                shell_library("answers.sh", SHELL_FUNCTIONS),
+                shell_library("settings.sh", SETTINGS_SCRIPT),
             ],
         }],
         init: true,
         scratch: vec![checked("/tmp")],
         ..lowering.workload(
             &nats.meta,
-            &nats.task(),
+            &nats.task_name(),
             Words::new(
                 "creates the NATS streams; safe to rerun",
                 "创建 NATS 的流（stream），可重复运行",
@@ -399,12 +406,12 @@ fn streams(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
 
 /// The value of a variable that the configuration file of NATS refers to, in quotes. NATS parses the value like text in the
 /// file: without quotes, a password of digits would be a number, and the server would stop.
-fn quoted(value: &str) -> Text {
+fn quote_value(value: &str) -> Text {
     format!("\"{value}\"").into()
 }
 
 /// A time in the format of the configuration file.
-fn time(duration: Duration) -> String {
+fn format_duration(duration: Duration) -> String {
     if duration.as_millis().is_multiple_of(1000) {
         format!("{}s", duration.as_secs())
     } else {
@@ -412,7 +419,7 @@ fn time(duration: Duration) -> String {
     }
 }
 
-fn caught_up() -> Vec<Text> {
+fn caught_up_check() -> Vec<Text> {
     let (address, port) = (Symbol::OwnAddress, Symbol::OwnPort(MONITOR.into()));
     inline_script(
         include_str!("startup.sh"),
@@ -438,7 +445,7 @@ pub(super) fn client_access(nats: &Nats, lowering: &Lowering<'_>) -> Vec<ClientA
         .with("stream", stream.name.as_str())
         .with("subject", subject)
         .with("replicas", stream.replicas);
-    if lowering.site.encryption(&meta.name.value).is_used() {
+    if lowering.site.encryption(&meta.name.value).clients_use_tls() {
         contract.entry = contract.entry.with("tls", true);
     }
     vec![contract]

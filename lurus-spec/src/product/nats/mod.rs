@@ -33,7 +33,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use crate::component::monitoring::exporters;
+use crate::component::monitoring::place_exporters;
 use crate::component::{
     ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, FailoverTime,
     Group, Leftover, Login, Lowering, Need, Part, Quorum, Reach, SecretDeclaration, Site, Speaks,
@@ -56,11 +56,11 @@ pub use subject::Subject;
 pub use sync::SyncInterval;
 
 /// Most clients of one server (the server's `max_connections`).
-const CONNECTIONS: u32 = 10_000;
+const MAX_CONNECTIONS: u32 = 10_000;
 
 /// Where a server stores streams. A new volume gets the owner and the mode of the folder where it is mounted. This is the
 /// only folder of the image that all users can write to; the others belong to root.
-const STORE: &str = "/var/tmp";
+const STORE_DIR: &str = "/var/tmp";
 
 /// NATS servers that form one cluster, with JetStream on each.
 #[derive(Component, Clone, Debug)]
@@ -123,8 +123,8 @@ pub struct Nats {
 }
 
 /// The shell functions that scripts need. COMPAT(0.5.0): commands carry them along, because a server may lack the files.
-const ANSWERS: &str = include_str!("answers.sh");
-const SETTINGS: &str = include_str!("settings.sh");
+const SHELL_FUNCTIONS: &str = include_str!("answers.sh");
+const SETTINGS_SCRIPT: &str = include_str!("settings.sh");
 
 const CLIENT: &str = "client";
 /// The endpoint of the client ports themselves, while [`CLIENT`] leads through HAProxy.
@@ -194,8 +194,8 @@ impl NatsRef {
 
 /// How long its proxy takes to close connections to a silent server of this NATS; `None` if its clients connect directly.
 fn proxy_delay(nats: &Name, site: &Site<'_>) -> Option<Duration> {
-    let platform = site.platform.map(|on| on.platform);
-    let mut all = site.described.components_on(platform).into_iter();
+    let platform = site.platform.map(|target| target.platform);
+    let mut all = site.description.components_on(platform).into_iter();
     all.find_map(|one| one.proxy_delay(nats))
 }
 
@@ -205,7 +205,7 @@ impl Nats {
     }
 
     /// The endpoint for tasks and backups, whose hosts need no proxy.
-    fn direct(&self, site: &Site<'_>) -> &'static str {
+    fn direct_endpoint(&self, site: &Site<'_>) -> &'static str {
         if self.is_proxied(site) {
             DIRECT
         } else {
@@ -213,7 +213,7 @@ impl Nats {
         }
     }
 
-    pub(in crate::product) fn pause(&self, site: &Site<'_>) -> FailoverTime {
+    pub(in crate::product) fn failover_time(&self, site: &Site<'_>) -> FailoverTime {
         let name = &self.meta.name.value;
         let Some(delay) = proxy_delay(name, site) else {
             let variable = name.as_str().replace('-', "_");
@@ -243,10 +243,10 @@ impl Nats {
     }
 
     /// The time whose messages a host may lose with its power; `None` if each is on disk before it is acknowledged.
-    fn unflushed(&self, site: &Site<'_>) -> Option<Duration> {
+    fn unsynced_window(&self, site: &Site<'_>) -> Option<Duration> {
         match &self.sync_interval {
-            Some(set) => set.value.forgets(),
-            None => (site.described.may_lose(&self.meta)).then_some(Duration::secs(10)),
+            Some(set) => set.value.unsynced_window(),
+            None => (site.description.may_lose_data(&self.meta)).then_some(Duration::secs(10)),
         }
     }
 
@@ -326,7 +326,7 @@ impl Nats {
         self.meta.hosts().len() > 1
     }
 
-    fn task(&self) -> Name {
+    fn task_name(&self) -> Name {
         self.meta.derive("streams")
     }
 }
@@ -337,7 +337,7 @@ impl Component for Nats {
     }
 
     fn changed_defaults(&self, cluster: &Cluster) -> Vec<ChangedDefault> {
-        changed_defaults::of(self, cluster)
+        changed_defaults::applicable_changes(self, cluster)
     }
 
     fn speaks(&self) -> Speaks {
@@ -359,13 +359,13 @@ impl Component for Nats {
         let route = self.is_clustered().then(|| ROUTE.into());
         let state = site.encryption(name);
         let servers = Group {
-            tls_ports: Vec::from_iter(route.clone().filter(|_| state.is_used())),
+            tls_ports: Vec::from_iter(route.clone().filter(|_| state.clients_use_tls())),
             quorum: Some(Quorum {
                 of: "the JetStream meta group",
             }),
             peer_ports: Vec::from_iter(route),
-            flushes: self.unflushed(site).is_none(),
-            ready: Some(probe(MONITOR, "/healthz?js-server-only=true")),
+            flushes: self.unsynced_window(site).is_none(),
+            readiness: Some(probe(MONITOR, "/healthz?js-server-only=true")),
             ..Group::new(
                 name.clone(),
                 place(meta, site, self.default_memory(), &ports),
@@ -379,16 +379,20 @@ impl Component for Nats {
         };
         let task = (!self.assets().is_empty()).then(|| Group {
             task: true,
-            ..Group::new(self.task(), place_task(meta, site, &self.task()))
+            ..Group::new(self.task_name(), place_task(meta, site, &self.task_name()))
         });
-        let watched = site.monitored.then(|| {
+        let exporter_group = site.monitored.then(|| {
             let hosts = meta.hosts().iter().copied();
             let port = self.exporter_port_or_default();
             let exporter = meta.derive("exporter");
-            exporters(meta, site, &exporter, "nats-exporter", hosts, port)
+            place_exporters(meta, site, &exporter, "nats-exporter", hosts, port)
         });
-        let of_task = task.iter().map(|task| need(task, self.direct(site)));
-        let of_exporters = watched.iter().map(|exporter| need(exporter, MONITOR));
+        let of_task = task
+            .iter()
+            .map(|task| need(task, self.direct_endpoint(site)));
+        let of_exporters = exporter_group
+            .iter()
+            .map(|exporter| need(exporter, MONITOR));
         let secret = |suffix, english: &'static str, chinese: &'static str| {
             SecretDeclaration::new(meta, suffix, Words::new(english, chinese))
         };
@@ -397,30 +401,37 @@ impl Component for Nats {
                 user: "app".to_owned(),
                 password: meta.secret("app-password"),
             }),
-            connections: Some(CONNECTIONS),
+            connections: Some(MAX_CONNECTIONS),
             transport: Transport::of(state),
             ..Endpoint::new(endpoint, "nats", name.clone(), CLIENT, reach)
         };
         let mut endpoints = vec![
-            clients(self.direct(site), Reach::Each),
+            clients(self.direct_endpoint(site), Reach::Each),
             Endpoint::new(MONITOR, "http", name.clone(), MONITOR, Reach::Each),
         ];
         endpoints.extend(self.is_proxied(site).then(|| clients(CLIENT, Reach::Role)));
         Declaration {
             image: Some("nats"),
             endpoints,
-            metrics: watched.iter().map(|_| monitoring::metrics(meta)).collect(),
-            rule_groups: watched
+            metrics: exporter_group
+                .iter()
+                .map(|_| monitoring::metrics(meta))
+                .collect(),
+            rule_groups: exporter_group
                 .iter()
                 .map(|_| monitoring::rules(name, meta.hosts().len()))
-                .map(|group| health::with_alert(monitoring::with_limits(group, self), site))
+                .map(|group| health::with_alert(monitoring::with_limit_alerts(group, self), site))
                 .collect(),
-            dashboards: watched
+            dashboards: exporter_group
                 .iter()
                 .map(|_| monitoring::dashboard(name))
                 .collect(),
             needs: of_task.chain(of_exporters).collect(),
-            groups: [servers].into_iter().chain(task).chain(watched).collect(),
+            groups: [servers]
+                .into_iter()
+                .chain(task)
+                .chain(exporter_group)
+                .collect(),
             secrets: vec![
                 secret(
                     "app-password",
@@ -472,7 +483,7 @@ impl Component for Nats {
     }
 
     fn data(&self, site: &Site<'_>) -> Option<Data> {
-        Some(backup::data(self, site))
+        Some(backup::backup_data(self, site))
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -497,12 +508,12 @@ impl Component for Nats {
         operations::operations(self, lowering)
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
-        drift::comparisons(self, lowering)
+    fn drift_checks(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+        drift::drift_checks(self, lowering)
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
-        tls::encrypted(self, lowering)
+    fn encryption_steps(&self, lowering: &Lowering<'_>) -> EncryptionState {
+        tls::encryption_state(self, lowering)
     }
 
     fn rotations(&self, lowering: &Lowering<'_>) -> Vec<Rotation> {

@@ -1,7 +1,7 @@
 //! Metrics, alerts and the dashboard of NATS. An exporter runs beside each server, because servers have no Prometheus metrics.
 
 use crate::component::monitoring::{
-    Alert, Dashboard, EXPORTED, Metrics, Panel, RuleGroup, Severity, Unit,
+    Alert, Dashboard, METRICS_PORT_NAME, Metrics, Panel, RuleGroup, Severity, Unit,
 };
 use crate::literal::{Duration, Name};
 use crate::model::Meta;
@@ -14,14 +14,14 @@ pub(super) fn metrics(meta: &Meta) -> Metrics {
         ..Metrics::new(
             name,
             &meta.derive("exporter"),
-            EXPORTED,
+            METRICS_PORT_NAME,
             "prometheus-nats-exporter 0.20.1",
             include_str!("metrics.tsv"),
         )
     }
 }
 
-const ONE: &[(&str, &str)] = &[("job", "$name"), ("instance", "a")];
+const SERVER_LABELS: &[(&str, &str)] = &[("job", "$name"), ("instance", "a")];
 
 /// The alerts of a cluster with this number of servers.
 pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
@@ -34,13 +34,13 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
     let server = |metric| format!("{metric}{{$job,instance=\"a\",server_id=\"s\"}}");
     let healthz = server("gnatsd_healthz_status");
     let slow = server("gnatsd_varz_slow_consumers");
-    let seen = server("gnatsd_varz_remotes");
+    let remotes_series = server("gnatsd_varz_remotes");
     let used = server("gnatsd_varz_jetstream_stats_storage");
     let capacity = server("gnatsd_varz_jetstream_config_max_storage");
     let up = "up{$job,instance=\"a\",host=\"h\"}";
     let disabled = "jetstream_server_jetstream_disabled{$job,instance=\"a\",cluster=\"c\"}";
     let pending = "jetstream_consumer_num_pending{$job,instance=\"a\",stream_name=\"S\",consumer_name=\"c\",is_consumer_leader=\"true\"}";
-    let with_id = [ONE, &[("server_id", "s")]].concat();
+    let with_id = [SERVER_LABELS, &[("server_id", "s")]].concat();
     let group = RuleGroup::of(name).procedures(&[("NatsJetStreamDisabled", "disabled"), ("NatsExporterDown", "exporter-down"), ("NatsSlowConsumers", "slow-consumers"), ("NatsConsumerBacklog", "slow-consumers"), ("NatsJetStreamStorageFull", "storage-full"), ("NatsServerDown", "server-fails"), ("NatsUnhealthy", "server-fails"), ("NatsJetStreamNoMetaLeader", "majority-lost"), ("NatsRoutesMissing", "server-fails")])
         .record(
             "job:gnatsd_varz_in_msgs:rate5m",
@@ -69,7 +69,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
                 "Clients have moved to the other servers, if there are any. Streams work while a majority of their replicas is online. Check its \
                  log{{ with $labels.host }} on {{ . }}{{ end }}.",
             )
-            .fires(&[(up, "1x60")], &[ONE, &[("host", "h")]].concat())
+            .fires(&[(up, "1x60")], &[SERVER_LABELS, &[("host", "h")]].concat())
             .silent(&[(up, "1x60"), (&healthz, "0x60")]),
         )
         .alert(
@@ -84,7 +84,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
                 "`/healthz` on its monitoring port shows why. Usually JetStream has no leader yet, or a stream is not current. Do not \
                  restart other servers until it is healthy.",
             )
-            .fires(&[(&healthz, "1x60")], ONE)
+            .fires(&[(&healthz, "1x60")], SERVER_LABELS)
             .silent(&[(&healthz, "0x60")]),
         )
         .alert(
@@ -114,7 +114,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
                 "Its store is corrupt or its disk is full; check its log. If you empty its store, the server resynchronizes its \
                  replicas from the others.",
             )
-            .fires(&[(disabled, "1x60")], ONE)
+            .fires(&[(disabled, "1x60")], SERVER_LABELS)
             .silent(&[(disabled, "0x60")]),
         )
         .alert(
@@ -177,13 +177,13 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
                 "NATS {{ $labels.instance }} is not connected to all other servers",
                 "A server is down, or there is a network partition. Streams work while a majority is connected. Check which server is missing from the routes of the others.",
             )
-            .fires(&[(&seen, &fewer)], ONE)
-            .silent(&[(&seen, &all)]),
+            .fires(&[(&remotes_series, &fewer)], SERVER_LABELS)
+            .silent(&[(&remotes_series, &all)]),
     )
 }
 
 /// Adds the alerts for streams near their limits. A log that deletes only what has been read is meant to be full.
-pub(super) fn with_limits(group: RuleGroup, nats: &Nats) -> RuleGroup {
+pub(super) fn with_limit_alerts(group: RuleGroup, nats: &Nats) -> RuleGroup {
     // The exporter does not say which streams reject messages.
     let assets = nats.streams.iter().map(|stream| stream.value.asset());
     let described = assets.filter(|asset| asset.refuses_when_full);

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::component::Lowering;
 use crate::plan::{Procedure, runbook};
-use crate::product::nats::lower::TIMEOUT;
+use crate::product::nats::lower::JOIN_TIMEOUT_SECS;
 use crate::product::nats::{MONITOR, Nats};
 
 pub(super) fn operations(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Procedure> {
@@ -12,7 +12,7 @@ pub(super) fn operations(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Procedure>
     let [first, others @ ..] = servers.as_slice() else {
         return Vec::new();
     };
-    let forgets = nats.unflushed(&lowering.site);
+    let forgets = nats.unsynced_window(&lowering.site);
     let data = json!({
         "servers": servers,
         "first": first,
@@ -26,7 +26,7 @@ pub(super) fn operations(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Procedure>
         "streams": nats.stream_names(),
         "forgets": forgets.map(|time| time.to_string()),
         "is_proxied": nats.is_proxied(&lowering.site),
-        "patience": TIMEOUT,
+        "patience": JOIN_TIMEOUT_SECS,
     });
     runbook(
         include_str!("runbook.md.hbs"),

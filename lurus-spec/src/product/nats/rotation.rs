@@ -14,36 +14,38 @@ pub(super) fn rotations(nats: &Nats, lowering: &Lowering<'_>) -> Vec<Rotation> {
     let servers = lowering.members(&nats.meta.name.value).iter();
     let servers: Vec<Name> = servers.map(|server| server.name.clone()).collect();
     vec![
-        application(nats, &servers, nats.is_proxied(&lowering.site)),
-        operators(nats, &servers),
-        routes(nats, &servers),
+        app_rotation(nats, &servers, nats.is_proxied(&lowering.site)),
+        operator_rotation(nats, &servers),
+        route_rotation(nats, &servers),
     ]
 }
 
-fn recreate(english: &'static str, chinese: &'static str, members: &[Name]) -> RotationStep {
+fn recreate_step(english: &'static str, chinese: &'static str, members: &[Name]) -> RotationStep {
     RotationStep::Recreate {
-        says: Words::new(english, chinese),
+        description: Words::new(english, chinese),
         members: members.to_vec(),
     }
 }
 
 /// Behind a proxy, a client cannot choose a server that has its password.
 pub(super) fn temporary_login(nats: &Nats, lowering: &Lowering<'_>) -> Option<TemporaryLogin> {
-    const USER: &str = "app_rotating";
+    const TEMPORARY_USER: &str = "app_rotating";
     const SCRIPT: &str = "/etc/nats/temporary-login.sh";
     (nats.is_clustered() && nats.is_proxied(&lowering.site)).then(|| TemporaryLogin {
         user: "app".to_owned(),
-        temporary: USER.to_owned(),
-        create: ["sh", SCRIPT, "create", USER].map(str::to_owned).to_vec(),
+        temporary_user: TEMPORARY_USER.to_owned(),
+        create: ["sh", SCRIPT, "create", TEMPORARY_USER]
+            .map(str::to_owned)
+            .to_vec(),
         check: Vec::new(),
         remove: ["sh", SCRIPT, "remove"].map(str::to_owned).to_vec(),
     })
 }
 
 /// If clients know every server, one of them always takes the password that a client has.
-fn application(nats: &Nats, servers: &[Name], is_proxied: bool) -> Rotation {
+fn app_rotation(nats: &Nats, servers: &[Name], is_proxied: bool) -> Rotation {
     let (first, others) = servers.split_at(servers.len().min(1));
-    let explains = match others {
+    let explanation = match others {
         [] => Words::new(
             "There is only one server. After its restart, it rejects each client until that client is recreated too.",
             "只有一台服务器：它以新口令启动后，各客户端在重建之前会被拒绝。",
@@ -58,7 +60,7 @@ fn application(nats: &Nats, servers: &[Name], is_proxied: bool) -> Rotation {
         ),
     };
     let mut rotation_steps = vec![
-        recreate(
+        recreate_step(
             "Give the new password to one server",
             "让一台服务器使用新口令",
             first,
@@ -66,7 +68,7 @@ fn application(nats: &Nats, servers: &[Name], is_proxied: bool) -> Rotation {
         RotationStep::RecreateClients,
     ];
     if !others.is_empty() {
-        rotation_steps.push(recreate(
+        rotation_steps.push(recreate_step(
             "Give it to the other servers",
             "让其他服务器使用新口令",
             others,
@@ -74,19 +76,19 @@ fn application(nats: &Nats, servers: &[Name], is_proxied: bool) -> Rotation {
     }
     Rotation {
         secret: nats.meta.secret("app-password"),
-        explains,
+        explanation,
         steps: rotation_steps,
     }
 }
 
-fn operators(nats: &Nats, servers: &[Name]) -> Rotation {
+fn operator_rotation(nats: &Nats, servers: &[Name]) -> Rotation {
     Rotation {
         secret: nats.meta.secret("sys-password"),
-        explains: Words::new(
+        explanation: Words::new(
             "Only operators use this account, on the servers themselves. Clients reconnect within a second when their server stops.",
             "只有运维人员在服务器上使用该账户。服务器停止时，其客户端会在一秒内重新连接。",
         ),
-        steps: vec![recreate(
+        steps: vec![recreate_step(
             "Give the new password to the servers",
             "让各服务器使用新口令",
             servers,
@@ -96,33 +98,33 @@ fn operators(nats: &Nats, servers: &[Name]) -> Rotation {
 
 /// Without the first step, the servers would be apart: streams took no messages for 10 seconds, and others were lost for half a
 /// minute.
-fn routes(nats: &Nats, servers: &[Name]) -> Rotation {
+fn route_rotation(nats: &Nats, servers: &[Name]) -> Rotation {
     if !nats.is_clustered() {
         return Rotation {
             secret: nats.meta.secret("route-password"),
-            explains: Words::new(
+            explanation: Words::new(
                 "A single server has no routes, and only keeps this password for later. Clients reconnect after its restart.",
                 "单台服务器没有路由，只是保留该口令备用。服务器重启后，客户端会重新连接。",
             ),
-            ..operators(nats, servers)
+            ..operator_rotation(nats, servers)
         };
     }
     Rotation {
         secret: nats.meta.secret("route-password"),
-        explains: Words::new(
+        explanation: Words::new(
             "The servers stay connected. Clients reconnect within a second when their server stops.",
             "服务器之间的连接不会中断。服务器停止时，其客户端会在一秒内重新连接。",
         ),
         steps: vec![
             RotationStep::Exec {
-                says: Words::new(
+                description: Words::new(
                     "Accept the new route password on every server",
                     "让每台服务器接受其他服务器的新口令",
                 ),
                 members: servers.to_vec(),
                 command: ["sh", "/etc/nats/route.sh"].map(str::to_owned).to_vec(),
             },
-            recreate(
+            recreate_step(
                 "Give the new password to the servers",
                 "让各服务器使用新口令",
                 servers,

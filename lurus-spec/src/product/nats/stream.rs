@@ -11,7 +11,7 @@ use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Refused, accept, accept_corrected};
 use crate::plan::checked;
 use crate::product::nats::Subject;
-use crate::product::nats::asset::{Asset, Expiry, default_window, max_age, nanoseconds};
+use crate::product::nats::asset::{Asset, Expiry, default_duplicate_window, max_age, nanoseconds};
 use crate::report::Origin;
 use crate::yaml::Node;
 
@@ -190,7 +190,7 @@ impl Stream {
 
     pub(super) fn window(&self) -> Duration {
         let window = self.duplicate_window;
-        window.unwrap_or_else(|| default_window(self.expiry))
+        window.unwrap_or_else(|| default_duplicate_window(self.expiry))
     }
 
     /// Nothing is deleted at a limit that the author did not write.
@@ -229,13 +229,13 @@ impl Stream {
             replicas: self.replicas,
             max_bytes: self.max_bytes,
             refuses_when_full: self.discards() == Discard::New,
-            further: vec![
+            extra_settings: vec![
                 ("retention", Node::str(retention)),
                 ("discard", Node::str(discard)),
                 ("max_age", max_age(self.expiry)),
                 ("duplicate_window", nanoseconds(self.window())),
             ],
-            initial: vec![("allow_direct", Node::Bool(true))],
+            creation_settings: vec![("allow_direct", Node::Bool(true))],
         }
     }
 
@@ -307,7 +307,7 @@ impl Nested for Stream {
         leaves.optional("discard", &discard);
         leaves.optional("max_bytes", max_bytes);
         if let Some(expiry) = expiry {
-            leaves.within("max_age", &|leaves| expiry.leaves(leaves));
+            leaves.add_nested("max_age", &|leaves| expiry.leaves(leaves));
         }
         leaves.optional("duplicate_window", duplicate_window);
     }

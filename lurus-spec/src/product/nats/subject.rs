@@ -57,7 +57,7 @@ impl Subject {
     }
 
     /// Whether a message could match both subjects (the server's `SubjectsCollide`).
-    pub(super) fn meets(&self, other: &Self) -> bool {
+    pub(super) fn overlaps(&self, other: &Self) -> bool {
         let (mut ours, mut theirs) = (self.as_str().split('.'), other.as_str().split('.'));
         loop {
             match (ours.next(), theirs.next()) {

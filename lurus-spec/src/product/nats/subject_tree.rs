@@ -14,8 +14,8 @@ pub(super) struct SubjectTree<'s> {
 struct Node<'s> {
     children: BTreeMap<&'s str, usize>,
     /// The first owner of a subject that ends here, and that of a longer one.
-    ending: Option<usize>,
-    longer: Option<usize>,
+    exact_owner: Option<usize>,
+    descendant_owner: Option<usize>,
 }
 
 impl<'s> SubjectTree<'s> {
@@ -28,31 +28,31 @@ impl<'s> SubjectTree<'s> {
         let mut at = 0;
         for token in subject.as_str().split('.') {
             let new = self.nodes.len();
-            self.nodes[at].longer.get_or_insert(owner);
+            self.nodes[at].descendant_owner.get_or_insert(owner);
             at = *self.nodes[at].children.entry(token).or_insert(new);
             if at == new {
                 self.nodes.push(Node::default());
             }
         }
-        self.nodes[at].ending.get_or_insert(owner);
+        self.nodes[at].exact_owner.get_or_insert(owner);
     }
 
-    /// The first owner of a subject that [meets](Subject::meets) this one.
+    /// The first owner of a subject that [meets](Subject::overlaps) this one.
     pub(super) fn first_overlap(&self, subject: &Subject) -> Option<usize> {
         let mut owners: Vec<usize> = Vec::new();
-        let mut reached = vec![&self.nodes[0]];
+        let mut frontier = vec![&self.nodes[0]];
         for token in subject.as_str().split('.') {
-            for node in std::mem::take(&mut reached) {
+            for node in std::mem::take(&mut frontier) {
                 let child = |token: &str| node.children.get(token).map(|at| &self.nodes[*at]);
-                owners.extend(child(">").and_then(|rest| rest.ending));
+                owners.extend(child(">").and_then(|rest| rest.exact_owner));
                 match token {
-                    ">" => owners.extend(node.longer),
-                    "*" => reached.extend(node.children.values().map(|at| &self.nodes[*at])),
-                    _ => reached.extend(child(token).into_iter().chain(child("*"))),
+                    ">" => owners.extend(node.descendant_owner),
+                    "*" => frontier.extend(node.children.values().map(|at| &self.nodes[*at])),
+                    _ => frontier.extend(child(token).into_iter().chain(child("*"))),
                 }
             }
         }
-        owners.extend(reached.iter().filter_map(|node| node.ending));
+        owners.extend(frontier.iter().filter_map(|node| node.exact_owner));
         owners.into_iter().min()
     }
 }
@@ -69,7 +69,7 @@ mod tests {
             all.rotate_left(1);
             let mut tree = SubjectTree::new();
             for (at, subject) in all.iter().enumerate() {
-                let first = all[..at].iter().position(|other| other.meets(subject));
+                let first = all[..at].iter().position(|other| other.overlaps(subject));
                 assert_eq!(tree.first_overlap(subject), first, "{subject}");
                 tree.insert(subject, at);
             }

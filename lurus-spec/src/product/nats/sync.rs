@@ -28,7 +28,7 @@ fn check_sync_interval(text: &str) -> Result<(), LiteralError> {
 
 impl SyncInterval {
     /// The time whose messages a host may lose with its power. `None` if each message is written to disk at once.
-    pub(super) fn forgets(&self) -> Option<Duration> {
+    pub(super) fn unsynced_window(&self) -> Option<Duration> {
         self.as_str().parse().ok()
     }
 }

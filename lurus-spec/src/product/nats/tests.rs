@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::component::{Cluster, Component as _, Data, View};
-use crate::fixture::{NODES, SIX, cluster_of_six, codes, errors, file, plan};
+use crate::fixture::{NODES, SIX_NODES, cluster_of_six, codes, errors, file, plan};
 use crate::literal::{Name, SecretName, Size};
 use crate::model::Encryption;
 use crate::model::Loss;
@@ -16,11 +16,11 @@ use crate::product::nats::{
 use crate::product::prometheus::Prometheus;
 use crate::template::check_against;
 
-fn three() -> Nats {
+fn three_servers() -> Nats {
     Nats::new("nats").on(NODES)
 }
 
-fn with(nats: Nats) -> Cluster {
+fn cluster_with(nats: Nats) -> Cluster {
     let mut cluster = cluster_of_six();
     cluster.add(nats);
     cluster
@@ -33,7 +33,7 @@ fn orders() -> Stream {
 #[test]
 fn the_templates_read_what_they_are_given() {
     let example = configuration(
-        &three(),
+        &three_servers(),
         String::new(),
         vec![String::new()],
         Encryption::Accepted,
@@ -73,7 +73,7 @@ fn a_stream_is_what_the_task_creates() {
         .max_age("7d")
         .duplicate_window("1m");
     let script = file(
-        &with(three().stream(stream)),
+        &cluster_with(three_servers().stream(stream)),
         "local/config/nats-streams/nats/streams.sh",
     );
     let (_, config) = script.split_once("/ORDERS.json\" <<'END'\n").unwrap();
@@ -84,7 +84,7 @@ fn a_stream_is_what_the_task_creates() {
 
 #[test]
 fn servers_without_streams_have_no_task() {
-    let compiled = crate::compile(&with(three())).unwrap();
+    let compiled = crate::compile(&cluster_with(three_servers())).unwrap();
     for plan in compiled.plans.values() {
         let names = plan.workloads.iter().map(|workload| workload.name.as_str());
         assert_eq!(names.collect::<Vec<_>>(), ["nats"]);
@@ -95,7 +95,7 @@ fn servers_without_streams_have_no_task() {
 #[test]
 fn the_nth_exporter_is_beside_the_nth_server_in_any_order_of_hosts() {
     let [one, two, three] = NODES;
-    let mut cluster = with(Nats::new("nats").on([three, one, two]));
+    let mut cluster = cluster_with(Nats::new("nats").on([three, one, two]));
     cluster.add(Prometheus::new("prometheus").on([one]));
     let plan = plan(&cluster, "hosts");
     let hosts = |group: &str| {
@@ -147,8 +147,8 @@ fn names_and_subjects_smuggle_nothing() {
 fn subjects_meet_as_the_server_says() {
     let meets = |one: &str, other: &str| {
         let (one, other): (Subject, Subject) = (one.parse().unwrap(), other.parse().unwrap());
-        assert_eq!(one.meets(&other), other.meets(&one), "{one} {other}");
-        one.meets(&other)
+        assert_eq!(one.overlaps(&other), other.overlaps(&one), "{one} {other}");
+        one.overlaps(&other)
     };
     for (one, other) in [
         ("a", "a"),
@@ -173,7 +173,7 @@ fn subjects_meet_as_the_server_says() {
 
 #[test]
 fn what_a_stream_refused_is_told_by_its_servers() {
-    let nats = three()
+    let nats = three_servers()
         .lame_duck("long")
         .stream(Stream::new("a b").subject("c d").max_bytes("much"));
     let refused: Vec<&str> = nats
@@ -187,22 +187,23 @@ fn what_a_stream_refused_is_told_by_its_servers() {
 #[test]
 fn the_contract_names_a_stream_that_keeps_its_messages() {
     let clients = |nats: Nats| {
-        let text = file(&with(nats), "local/clients.json");
+        let text = file(&cluster_with(nats), "local/clients.json");
         let clients: serde_json::Value = serde_json::from_str(&text).unwrap();
         clients["jetstream"].clone()
     };
     let queue = Stream::new("JOBS").retention(Retention::WorkQueue);
-    let entry = clients(three().stream(queue.clone()).stream(orders()));
+    let entry = clients(three_servers().stream(queue.clone()).stream(orders()));
     assert_eq!(entry[0]["stream"], "ORDERS");
     assert_eq!(entry[0]["subject"], "orders.e2e");
     assert_eq!(entry[0]["members"][1]["service"], "nats-2");
-    assert!(clients(three().stream(queue)).is_null());
+    assert!(clients(three_servers().stream(queue)).is_null());
 }
 
 #[test]
 fn a_copy_has_room_for_all_streams() {
     let size = |nats: Nats| {
-        let Data::Copied(copied) = backup::data(&nats, &View::new(&crate::fixture::cluster()).site)
+        let Data::Copied(copied) =
+            backup::backup_data(&nats, &View::new(&crate::fixture::cluster()).site)
         else {
             panic!("streams are of value");
         };
@@ -210,21 +211,21 @@ fn a_copy_has_room_for_all_streams() {
     };
     let small = Stream::new("B").max_bytes("512MiB");
     assert_eq!(
-        size(three().stream(orders()).stream(small)),
+        size(three_servers().stream(orders()).stream(small)),
         Size::mib(1536)
     );
-    assert_eq!(size(three()), Size::of_bytes(0));
+    assert_eq!(size(three_servers()), Size::of_bytes(0));
 }
 
 #[test]
 fn a_stream_with_few_copies_survives_no_loss() {
     let survives = |stream: Stream| {
         let mut cluster = cluster_of_six().survives(Loss::of(1).hosts());
-        cluster.add(three().stream(stream));
+        cluster.add(three_servers().stream(stream));
         errors(&cluster)
     };
     let mut two = cluster_of_six().survives(Loss::of(1).hosts());
-    two.add(three().stream(orders().replicas(2)));
+    two.add(three_servers().stream(orders().replicas(2)));
     let report = crate::check::check(&two).unwrap_err();
     let help = report.iter().flat_map(|finding| &finding.help).next();
     assert!(
@@ -239,9 +240,9 @@ fn a_stream_with_few_copies_survives_no_loss() {
 /// The smallest bad cluster of each rule, one for each way to break it.
 #[test]
 fn each_rule_refuses_its_bad_cluster_alone() {
-    let stream = |stream: Stream| three().stream(stream);
-    let small = || three().max_file_store("1GiB");
-    let on_five = Nats::new("nats").on(SIX[..5].to_vec());
+    let stream = |stream: Stream| three_servers().stream(stream);
+    let small = || three_servers().max_file_store("1GiB");
+    let on_five = Nats::new("nats").on(SIX_NODES[..5].to_vec());
     let other = || Stream::new("B");
     let bucket = || KeyValue::new("b");
     let mut refused = BTreeSet::new();
@@ -254,9 +255,9 @@ fn each_rule_refuses_its_bad_cluster_alone() {
         ("L0110", stream(orders().subject("a.>").subject("a.new"))),
         ("L0110", stream(orders().subject("orders*"))),
         ("L0110", stream(Stream::new("KV_sessions"))),
-        ("L0110", three().bucket(bucket()).bucket(bucket())),
+        ("L0110", three_servers().bucket(bucket()).bucket(bucket())),
         ("L0110", stream(orders().subject("$KV.>")).bucket(bucket())),
-        ("L0505", three().bucket(bucket().history(65))),
+        ("L0505", three_servers().bucket(bucket().history(65))),
         ("L0505", small().stream(orders()).bucket(bucket())),
         (
             "L0505",
@@ -266,9 +267,12 @@ fn each_rule_refuses_its_bad_cluster_alone() {
                     .discard(Discard::Old),
             ),
         ),
-        ("L0609", three().bucket(bucket().ttl("50ms"))),
-        ("L0504", three().memory("400MiB")),
-        ("L0504", three().max_memory_store("1GiB").memory("1GiB")),
+        ("L0609", three_servers().bucket(bucket().ttl("50ms"))),
+        ("L0504", three_servers().memory("400MiB")),
+        (
+            "L0504",
+            three_servers().max_memory_store("1GiB").memory("1GiB"),
+        ),
         ("L0505", stream(orders().replicas(0))),
         ("L0505", stream(orders().max_bytes("0B"))),
         ("L0505", stream(orders().max_bytes("1023KiB"))),
@@ -282,7 +286,7 @@ fn each_rule_refuses_its_bad_cluster_alone() {
                 .stream(orders().max_bytes("600MiB"))
                 .stream(other().max_bytes("600MiB")),
         ),
-        ("L0608", three().lame_duck("29s")),
+        ("L0608", three_servers().lame_duck("29s")),
         (
             "L0609",
             stream(orders().max_age("1m").duplicate_window("2m")),
@@ -295,7 +299,7 @@ fn each_rule_refuses_its_bad_cluster_alone() {
         ),
     ] {
         let settings = format!("{nats:?}");
-        let found: BTreeSet<String> = codes(&with(nats)).into_iter().collect();
+        let found: BTreeSet<String> = codes(&cluster_with(nats)).into_iter().collect();
         assert_eq!(found.len(), 1, "{found:?}: {settings}");
         assert!(found.first().is_some_and(|found| found.ends_with(code)));
         refused.insert(code);
@@ -307,19 +311,19 @@ fn each_rule_refuses_its_bad_cluster_alone() {
 #[test]
 fn the_edge_of_each_rule_is_fine() {
     for nats in [
-        three().memory("512MiB").lame_duck("30s"),
-        three().stream(orders().max_age("2m").max_bytes("1MiB")),
-        three().stream(orders().duplicate_window("1d")),
-        three()
+        three_servers().memory("512MiB").lame_duck("30s"),
+        three_servers().stream(orders().max_age("2m").max_bytes("1MiB")),
+        three_servers().stream(orders().duplicate_window("1d")),
+        three_servers()
             .max_file_store("1GiB")
             .stream(orders().max_bytes("512MiB"))
             .stream(Stream::new("B").max_bytes("512MiB")),
         Nats::new("nats")
-            .on(SIX[..5].to_vec())
+            .on(SIX_NODES[..5].to_vec())
             .stream(orders().replicas(5)),
     ] {
         let settings = format!("{nats:?}");
-        assert_eq!(codes(&with(nats)), [""; 0], "{settings}");
+        assert_eq!(codes(&cluster_with(nats)), [""; 0], "{settings}");
     }
 }
 
@@ -327,7 +331,7 @@ fn the_edge_of_each_rule_is_fine() {
 fn a_client_always_finds_a_server_that_takes_its_password() {
     let rotation_steps = |servers: usize| {
         let mut cluster = cluster_of_six().disposable();
-        cluster.add(Nats::new("nats").on(SIX[..servers].to_vec()));
+        cluster.add(Nats::new("nats").on(SIX_NODES[..servers].to_vec()));
         let mut plan = plan(&cluster, "local");
         let rotation = plan
             .rotations
@@ -346,7 +350,7 @@ fn a_client_always_finds_a_server_that_takes_its_password() {
 
 #[test]
 fn servers_accept_a_new_password_before_one_of_them_uses_it() {
-    let plan = plan(&with(three()), "hosts");
+    let plan = plan(&cluster_with(three_servers()), "hosts");
     let rotation = &plan.rotations[&checked::<SecretName>("nats-route-password")];
     let [
         RotationStep::Exec { members: told, .. },
@@ -361,9 +365,9 @@ fn servers_accept_a_new_password_before_one_of_them_uses_it() {
 #[test]
 fn the_streams_of_applications_need_the_replicas_of_the_claim() {
     let needed = |mut cluster: Cluster| {
-        cluster.add(Nats::new("nats").on(SIX[..5].to_vec()));
+        cluster.add(Nats::new("nats").on(SIX_NODES[..5].to_vec()));
         let plan = plan(&cluster, "hosts");
-        let comparison = plan.comparisons[&checked::<Name>("nats")].first()?;
+        let comparison = plan.drift_checks[&checked::<Name>("nats")].first()?;
         comparison.command.last().cloned()
     };
     assert_eq!(needed(cluster_of_six()), None);
@@ -375,8 +379,9 @@ fn the_streams_of_applications_need_the_replicas_of_the_claim() {
 
 #[test]
 fn a_bucket_counts_for_claims_and_backups() {
-    let nats = three().bucket(KeyValue::new("b").replicas(1));
-    let Data::Copied(copied) = backup::data(&nats, &View::new(&crate::fixture::cluster()).site)
+    let nats = three_servers().bucket(KeyValue::new("b").replicas(1));
+    let Data::Copied(copied) =
+        backup::backup_data(&nats, &View::new(&crate::fixture::cluster()).site)
     else {
         panic!("buckets are of value");
     };
@@ -388,15 +393,15 @@ fn a_bucket_counts_for_claims_and_backups() {
 
 #[test]
 fn the_last_server_leaves_jetstream_before_it_stops() {
-    let plan = plan(&with(three()), "hosts");
+    let plan = plan(&cluster_with(three_servers()), "hosts");
     let procedures = plan.operations.values().flatten();
     let mut growing = procedures.filter(|procedure| procedure.kind == ProcedureKind::Resize);
     let (Some(_), Some(remove), None) = (growing.next(), growing.next(), growing.next()) else {
         panic!("more servers, and fewer");
     };
-    let (asked, act) = &remove.steps[0].actions[0];
-    let MemberAction::Run(args) = act else {
-        panic!("{act:?}");
+    let (asked, action) = &remove.steps[0].actions[0];
+    let MemberAction::Run(args) = action else {
+        panic!("{action:?}");
     };
     assert_eq!(asked.as_str(), "nats-1");
     assert!(args.ends_with(&[
@@ -444,11 +449,19 @@ fn a_full_work_queue_keeps_its_jobs() {
 
 #[test]
 fn messages_may_be_larger_than_the_default() {
-    let conf = |nats| file(&with(nats), "hosts/node-1/config/nats-1/nats/nats.conf");
-    assert!(conf(three()).contains("\nmax_payload: 1048576\n"));
-    assert!(conf(three().max_payload("8MiB")).contains("\nmax_payload: 8388608\n"));
+    let conf = |nats| {
+        file(
+            &cluster_with(nats),
+            "hosts/node-1/config/nats-1/nats/nats.conf",
+        )
+    };
+    assert!(conf(three_servers()).contains("\nmax_payload: 1048576\n"));
+    assert!(conf(three_servers().max_payload("8MiB")).contains("\nmax_payload: 8388608\n"));
     for refused in ["0B", "9MiB"] {
-        assert_eq!(errors(&with(three().max_payload(refused))).len(), 1);
+        assert_eq!(
+            errors(&cluster_with(three_servers().max_payload(refused))).len(),
+            1
+        );
     }
 }
 
@@ -471,6 +484,6 @@ fn a_stream_with_a_short_age_gets_a_window_that_fits() {
     assert_eq!(ticks.window().as_secs(), 30);
     assert_eq!(Stream::new("DAYS").max_age("1d").window().as_secs(), 120);
     let mut cluster = cluster_of_six();
-    cluster.add(three().stream(ticks));
+    cluster.add(three_servers().stream(ticks));
     assert_eq!(codes(&cluster), Vec::<String>::new());
 }

@@ -5,7 +5,7 @@ use serde::Serialize;
 use crate::component::Lowering;
 use crate::model::Encryption;
 use crate::plan::{EncryptionState, MemberCommand, Symbol, Tls};
-use crate::product::nats::{ANSWERS, CONNECTIONS, MONITOR, Nats};
+use crate::product::nats::{MAX_CONNECTIONS, MONITOR, Nats, SHELL_FUNCTIONS};
 
 /// The script that `tls.sh.hbs` becomes.
 pub(super) const SCRIPT: &str = "/etc/nats/tls.sh";
@@ -29,7 +29,7 @@ impl TlsSettings {
                 r#"tls {{ cert_file: "{chain}", key_file: "{key}", ca_file: "{ca}", timeout: 5 }}"#
             ),
             allows_plain: state.allows_plain(),
-            for_routes: state.is_used(),
+            for_routes: state.clients_use_tls(),
             address: Symbol::OwnAddress.token(),
             monitor_port: Symbol::OwnPort(MONITOR.into()).token(),
         })
@@ -38,14 +38,14 @@ impl TlsSettings {
 
 /// The file with which scripts verify servers, if they speak TLS.
 pub(super) fn ca_file(state: Encryption) -> Option<&'static str> {
-    state.is_used().then_some(Tls::AUTHORITY)
+    state.clients_use_tls().then_some(Tls::AUTHORITY)
 }
 
-pub(super) fn encrypted(nats: &Nats, lowering: &Lowering<'_>) -> EncryptionState {
+pub(super) fn encryption_state(nats: &Nats, lowering: &Lowering<'_>) -> EncryptionState {
     let name = &nats.meta.name.value;
     let servers = lowering.peers(name, MONITOR);
     let each = servers.iter();
-    let turn = |to| {
+    let switch_commands = |to| {
         each.clone()
             .map(|server| MemberCommand::new(&server.name, ["sh", SCRIPT, to]))
             .collect()
@@ -53,11 +53,11 @@ pub(super) fn encrypted(nats: &Nats, lowering: &Lowering<'_>) -> EncryptionState
     let mut steps = EncryptionState::default();
     match lowering.site.encryption(name) {
         Encryption::Off => {}
-        Encryption::Offered => steps.falling = turn("no"),
-        Encryption::Accepted => steps.rising = turn("yes"),
+        Encryption::Offered => steps.before_lowering = switch_commands("no"),
+        Encryption::Accepted => steps.before_raising = switch_commands("yes"),
         Encryption::Required => steps.plaintext_clients.extend(each.map(|server| {
-            let page = format!("http://{server}/connz?auth=1&limit={CONNECTIONS}");
-            let script = [ANSWERS, include_str!("plain.sh")].concat();
+            let page = format!("http://{server}/connz?auth=1&limit={MAX_CONNECTIONS}");
+            let script = [SHELL_FUNCTIONS, include_str!("plain.sh")].concat();
             MemberCommand::new(&server.name, ["sh", "-c", &script, "plain.sh", &page])
         })),
     }

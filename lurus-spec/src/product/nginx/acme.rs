@@ -13,8 +13,8 @@ use crate::localization::Words;
 use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Certificate, Setting};
 use crate::plan::{
-    Acme, Body, ConfigDir, ConfigFile, Cost, ExternalClients, Ingress, Internal, Issuer, Resources,
-    Symbol, Text, Workload, checked,
+    Acme, Body, ConfigDir, ConfigFile, Cost, ExternalClients, Ingress, Issuer, Resources, Symbol,
+    Text, Workload, WorkloadInternals, checked,
 };
 use crate::product::nginx::certificates;
 use crate::product::nginx::{HTTP, Nginx, dns};
@@ -48,11 +48,14 @@ fn check_root(text: &str) -> Result<(), LiteralError> {
 
 const LETS_ENCRYPT: &str = "https://acme-v02.api.letsencrypt.org/directory";
 const PORT: &str = "acme";
-const CLIENT: &str = "/etc/acme/client.py";
+const CLIENT_SCRIPT: &str = "/etc/acme/client.py";
 const MEMORY: Size = Size::mib(192);
 
 /// The certificates that are ordered on this target.
-pub(super) fn issued<'n>(nginx: &'n Nginx, site: &Site<'_>) -> &'n [Setting<Certificate>] {
+pub(super) fn issued_certificates<'n>(
+    nginx: &'n Nginx,
+    site: &Site<'_>,
+) -> &'n [Setting<Certificate>] {
     if site.is_production() {
         &nginx.acme
     } else {
@@ -61,25 +64,25 @@ pub(super) fn issued<'n>(nginx: &'n Nginx, site: &Site<'_>) -> &'n [Setting<Cert
 }
 
 /// What a platform with an edge of its own has to order.
-pub(super) fn orders(nginx: &Nginx) -> Option<Acme> {
+pub(super) fn delegated_certificates(nginx: &Nginx) -> Option<Acme> {
     (!nginx.acme.is_empty()).then(|| Acme {
         certificates: nginx
             .acme
             .iter()
             .map(|set| set.value.name.clone())
             .collect(),
-        directory: directory(nginx).to_owned(),
+        directory: directory_url(nginx).to_owned(),
         root: nginx.acme_root.as_ref().map(|set| set.value.to_string()),
     })
 }
 
-fn directory(nginx: &Nginx) -> &str {
+fn directory_url(nginx: &Nginx) -> &str {
     let custom_directory = nginx.acme_directory.as_ref();
     custom_directory.map_or(LETS_ENCRYPT, |set| set.value.as_str())
 }
 
 pub(super) fn declare(nginx: &Nginx, site: &Site<'_>, declaration: &mut Declaration) {
-    let [first, ..] = issued(nginx, site) else {
+    let [first, ..] = issued_certificates(nginx, site) else {
         return;
     };
     let (meta, name) = (&nginx.meta, nginx.meta.derive("acme"));
@@ -141,7 +144,7 @@ fn rules(group: RuleGroup) -> RuleGroup {
 }
 
 pub(super) fn addresses(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<String> {
-    if issued(nginx, &lowering.site).is_empty() {
+    if issued_certificates(nginx, &lowering.site).is_empty() {
         return Vec::new();
     }
     lowering
@@ -152,7 +155,7 @@ pub(super) fn addresses(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<String> {
 }
 
 pub(super) fn workload(nginx: &Nginx, lowering: &Lowering<'_>) -> Option<Workload> {
-    let (meta, certificates) = (&nginx.meta, issued(nginx, &lowering.site));
+    let (meta, certificates) = (&nginx.meta, issued_certificates(nginx, &lowering.site));
     let origin = certificates.first()?.origin.clone();
     let files = [
         (
@@ -179,22 +182,24 @@ pub(super) fn workload(nginx: &Nginx, lowering: &Lowering<'_>) -> Option<Workloa
             .iter()
             .map(|set| set.value.name.clone())
             .collect(),
-        order: ["python3", CLIENT, "order"].map(Text::literal).into(),
+        order: ["python3", CLIENT_SCRIPT, "order"]
+            .map(Text::literal)
+            .into(),
     };
     let status = ["sh", "-c", "cat /etc/tls/*/problem 2>/dev/null; true"];
     // It runs as root without capabilities, because the folders of certificates are root's.
     Some(Workload {
         program: Some("python3"),
-        command: [CLIENT, "serve"].map(Text::literal).into(),
+        command: [CLIENT_SCRIPT, "serve"].map(Text::literal).into(),
         config: vec![ConfigDir {
             mount: checked("/etc/acme"),
             files: files
                 .map(|(name, body)| ConfigFile::new(name, body, Cost::Restart))
                 .into(),
         }],
-        provided: certificates
+        provided_files: certificates
             .iter()
-            .map(|set| certificates::provided(set, Cost::Restart))
+            .map(|set| certificates::provided_files(set, Cost::Restart))
             .collect(),
         // The image declares the last two as volumes.
         scratch: ["/tmp", "/etc/letsencrypt", "/var/lib/letsencrypt"]
@@ -203,9 +208,9 @@ pub(super) fn workload(nginx: &Nginx, lowering: &Lowering<'_>) -> Option<Workloa
         init: true,
         tls: None,
         status: Some(status.map(Text::literal).into()),
-        internal: Internal {
+        internal: WorkloadInternals {
             issuer: Some(issuer),
-            ..Internal::default()
+            ..WorkloadInternals::default()
         },
         ..lowering.workload(
             meta,
@@ -229,7 +234,7 @@ fn settings(nginx: &Nginx, lowering: &Lowering<'_>) -> Node {
         ("port", Symbol::OwnPort(PORT.into()).token()),
         ("marker", format!("{}-{name}", lowering.site.cluster)),
         ("records", dns::advice(nginx, lowering)),
-        ("directory", directory(nginx).to_owned()),
+        ("directory", directory_url(nginx).to_owned()),
     ])
     .with_some(
         "root",

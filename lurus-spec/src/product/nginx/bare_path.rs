@@ -10,16 +10,17 @@ use crate::product::nginx::location::Location;
 use crate::product::nginx::parsed::statements;
 
 /// `None` also if a `location` of the author's has that path, or if an internal redirect could reach what clients must not.
-pub(super) fn of<'r>(host: &VirtualHost, route: &'r Route) -> Option<&'r str> {
+pub(super) fn for_route<'r>(host: &VirtualHost, route: &'r Route) -> Option<&'r str> {
     let bare = balancer::bare_path(route, host.routes.iter())?;
     let is_internal = |statement: &Statement<'_>| {
         let mut all = statement.flattened().into_iter();
         all.any(|one| one.name() == "internal")
     };
     let interferes = |statement: &Statement<'_>| {
-        Location::any(statement).is_some_and(|own| {
-            own.path == bare
-                || (own.is_pattern() || own.path == route.path.as_str()) && is_internal(statement)
+        Location::parse(statement).is_some_and(|location| {
+            location.path == bare
+                || (location.is_pattern() || location.path == route.path.as_str())
+                    && is_internal(statement)
         })
     };
     let is_taken = statements(&host.directives).iter().any(interferes)

@@ -4,7 +4,7 @@ use crate::literal::AbsPath;
 use crate::model::{Certificate, Setting};
 use crate::plan::{Content, Cost, ProvidedFiles, checked};
 
-pub(super) fn provided(certificate: &Setting<Certificate>, cost: Cost) -> ProvidedFiles {
+pub(super) fn provided_files(certificate: &Setting<Certificate>, cost: Cost) -> ProvidedFiles {
     let names = certificate
         .value
         .names

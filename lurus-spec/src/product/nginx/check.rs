@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::component::{Check, Rule, View};
 use crate::literal::DomainName;
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::Setting;
 use crate::product::common::http::balancer::{self, BalancerRoute};
 use crate::product::common::http::edge;
@@ -13,28 +13,28 @@ use crate::report::Report;
 
 /// The rules of this product, by code.
 pub(crate) const RULES: &[Rule] = &[
-    HTTP,
-    ONCE,
+    HTTP_PROTOCOL,
+    UNIQUE_ROUTES,
     IDLE_TIMEOUT,
-    COVERED,
-    CERTIFICATE,
+    CERTIFICATE_COVERAGE,
+    HAS_CERTIFICATE,
     NO_ROUTES,
     CAPACITY,
     PROXIES,
     REDIRECTS,
     STICKY,
-    super::directives::duplicates::GENERATED,
+    super::directives::duplicates::DUPLICATE_DIRECTIVE,
     super::directives::routing::SHADOWED_ROUTE,
     super::directives::routing::BYPASS,
-    super::directives::duplicates::VERBATIM,
-    super::logs::HARMLESS,
-    super::directives::protection::EFFECTIVE,
+    super::directives::duplicates::LITERAL_HEADER_VALUE,
+    super::logs::SAFE_LOGGING,
+    super::directives::protection::EFFECTIVE_GUARDS,
     super::acme::ISSUABLE,
-    super::patterns::GUARDED,
-    super::directives::upstreams::EXISTS,
+    super::patterns::PATTERN_GUARDS,
+    super::directives::upstreams::UPSTREAM_EXISTS,
 ];
 
-const HTTP: Rule = Rule {
+const HTTP_PROTOCOL: Rule = Rule {
     code: "L1230",
     ensures: "Ensure every route points to an HTTP endpoint.",
     explain: balancer::HTTP_PROTOCOL_HELP,
@@ -42,7 +42,7 @@ const HTTP: Rule = Rule {
     check: Check::Described(check_http_protocol),
 };
 
-const ONCE: Rule = Rule {
+const UNIQUE_ROUTES: Rule = Rule {
     code: "L1231",
     ensures: "Ensure each domain name has one virtual host, and each path of it has one route.",
     explain: r#"If two server blocks have the same name, Nginx uses the first one in the file and only warns
@@ -52,7 +52,7 @@ refuses the configuration (`duplicate location`).
 Write one virtual host for each name, with all of its routes. Routes with different paths may overlap: the longest matching
 path gets the request."#,
     source: "ngx_http.c: conflicting server name; ngx_http_core_module: duplicate location; seen with nginx 1.26.3",
-    check: Check::Described(once),
+    check: Check::Described(check_unique_routes),
 };
 
 const IDLE_TIMEOUT: Rule = Rule {
@@ -71,7 +71,7 @@ least the timeout of the slowest service."#,
     check: Check::Described(check_idle_timeout),
 };
 
-const COVERED: Rule = Rule {
+const CERTIFICATE_COVERAGE: Rule = Rule {
     code: "L1233",
     ensures: "Ensure a certificate covers every domain name that Nginx serves, and warn of unused certificates.",
     explain: r#"A client compares the name that it asked for with the names in the certificate. A wildcard matches exactly
@@ -81,10 +81,10 @@ one label, the leftmost: `*.lurus.cn` covers `api.lurus.cn`, but neither `lurus.
 Have the certificate issued for the name too and add the name with `.covers(…)`, or give Nginx another certificate that
 covers it."#,
     source: "RFC 6125, section 6.4.3; RFC 2818, section 3.1",
-    check: Check::Described(covered),
+    check: Check::Described(check_certificate_coverage),
 };
 
-const CERTIFICATE: Rule = Rule {
+const HAS_CERTIFICATE: Rule = Rule {
     code: "L1234",
     ensures: "Ensure Nginx has a certificate.",
     explain: r#"Everything that users send, including API keys, is encrypted with TLS. Plain HTTP is only redirected to HTTPS. Without a
@@ -97,7 +97,7 @@ Name the certificate and the domain names that it covers:
 The compiler never reads the certificate files. `cargo xtask secrets` says where to put them, and creates a self-signed
 certificate for development."#,
     source: "the meaning of a server that terminates TLS",
-    check: Check::Described(certificate),
+    check: Check::Described(check_has_certificate),
 };
 
 const NO_ROUTES: Rule = Rule {
@@ -135,7 +135,7 @@ allow list. With `.open_to(…)`, the firewall admits only the networks that it 
 
     Nginx::new(…).behind("10.0.9.0/24").open_to("10.0.9.0/24").proxy_protocol()"#,
     source: "ngx_http_realip_module: set_real_ip_from, real_ip_header",
-    check: Check::Described(proxies),
+    check: Check::Described(check_proxies),
 };
 
 const REDIRECTS: Rule = Rule {
@@ -147,7 +147,7 @@ names below it, unless they have a virtual host of their own.
 
     VirtualHost::new("www.shop.example.com").redirects_to("shop.example.com")"#,
     source: "RFC 9110, section 15.4.9: 308 Permanent Redirect",
-    check: Check::Described(redirects),
+    check: Check::Described(check_redirects),
 };
 
 const STICKY: Rule = Rule {
@@ -158,16 +158,16 @@ Nginx would keep a client at one proxy, which still spreads its requests.
 
 Write `.sticky()` on the route of that proxy. Nginx then keeps the client at one proxy without being told.",
     source: "ngx_http_upstream_module: hash; reverse_proxy of Caddy: lb_policy",
-    check: Check::Described(sticky),
+    check: Check::Described(check_sticky_sessions),
 };
 
-fn proxies(view: &View<'_>, report: &mut Report) {
+fn check_proxies(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
         nginx.access_options().check(&PROXIES, report);
     }
 }
 
-fn redirects(view: &View<'_>, report: &mut Report) {
+fn check_redirects(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
         for host in nginx.virtual_hosts.iter().map(|set| &set.value) {
             let Some(to) = &host.redirect else {
@@ -186,12 +186,12 @@ fn redirects(view: &View<'_>, report: &mut Report) {
                 let served = nginx.host_for(name)?;
                 Some((&served.name, &served.redirect.as_ref()?.value))
             };
-            edge::redirect_loop(&REDIRECTS, &host.name, to, next, report);
+            edge::check_redirect_loop(&REDIRECTS, &host.name, to, next, report);
         }
     }
 }
 
-fn sticky(view: &View<'_>, report: &mut Report) {
+fn check_sticky_sessions(view: &View<'_>, report: &mut Report) {
     let declared = view.by_name();
     let routes = view.all::<Nginx>().flat_map(|(nginx, _)| nginx.routes());
     for route in routes.filter(|route| route.sticky) {
@@ -200,16 +200,19 @@ fn sticky(view: &View<'_>, report: &mut Report) {
             continue;
         };
         let endpoint = declaration.endpoint(&route.to.endpoint);
-        let onward = endpoint.into_iter().flat_map(|endpoint| &endpoint.hands_on);
-        let onward = onward.filter(|onward_route| {
+        let onward_routes = endpoint
+            .into_iter()
+            .flat_map(|endpoint| &endpoint.forwarded_routes);
+        let onward_routes = onward_routes.filter(|onward_route| {
             route.path.as_str().starts_with(&onward_route.path)
                 || onward_route.path.starts_with(route.path.as_str())
         });
         let sticky = &declaration.edge_options.sticky;
-        if !onward
+        if !onward_routes
             .clone()
             .any(|onward_route| sticky.contains(&onward_route.to))
-            && let Some(onward_route) = onward.max_by_key(|onward_route| onward_route.path.len())
+            && let Some(onward_route) =
+                onward_routes.max_by_key(|onward_route| onward_route.path.len())
         {
             report.push(
                 STICKY
@@ -238,32 +241,39 @@ fn balancer_routes<'v>(view: &'v View<'_>) -> impl Iterator<Item = BalancerRoute
             competitors: host.value.routes.iter().collect(),
             requests: format!("{}{}", host.value.name, route.paths()),
             balancer: &nginx.meta.name.value,
-            waits: nginx.idle_timeout(route),
+            idle_timeout: nginx.idle_timeout(route),
         })
     })
 }
 
 fn check_http_protocol(view: &View<'_>, report: &mut Report) {
-    balancer::check_http_protocol(view, &HTTP, balancer_routes(view), report);
+    balancer::check_http_protocol(view, &HTTP_PROTOCOL, balancer_routes(view), report);
 }
 
 fn check_idle_timeout(view: &View<'_>, report: &mut Report) {
     balancer::check_idle_timeout(view, &IDLE_TIMEOUT, balancer_routes(view), report);
     for (nginx, _) in view.all::<Nginx>() {
-        let own =
+        let own_routes =
             balancer_routes(view).filter(|forwarded| *forwarded.balancer == nginx.meta.name.value);
-        balancer::drains(view, &IDLE_TIMEOUT, nginx.drain.as_ref(), own, report);
+        balancer::check_drain_timeout(
+            view,
+            &IDLE_TIMEOUT,
+            nginx.drain.as_ref(),
+            own_routes,
+            report,
+        );
     }
 }
 
-fn once(view: &View<'_>, report: &mut Report) {
+fn check_unique_routes(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
         let mut names: BTreeMap<&DomainName, &Setting<VirtualHost>> = BTreeMap::new();
         for host in &nginx.virtual_hosts {
             let name = &host.value.name;
             if let Some(first) = names.get(name) {
                 report.push(
-                    ONCE.error(format!("`{}` serves `{name}` twice", nginx.meta.name.value))
+                    UNIQUE_ROUTES
+                        .error(format!("`{}` serves `{name}` twice", nginx.meta.name.value))
                         .primary(first.origin.clone(), "the first virtual host")
                         .primary(
                             host.origin.clone(),
@@ -274,8 +284,8 @@ fn once(view: &View<'_>, report: &mut Report) {
                 continue;
             }
             names.insert(name, host);
-            balancer::once(
-                &ONCE,
+            balancer::check_unique_paths(
+                &UNIQUE_ROUTES,
                 host.value.routes.iter(),
                 |route| route.paths(),
                 |route| format!("{name}{}", route.paths()),
@@ -285,7 +295,7 @@ fn once(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn covered(view: &View<'_>, report: &mut Report) {
+fn check_certificate_coverage(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
         let hosts = nginx.virtual_hosts.iter().map(|set| &set.value.refused);
         let certificates = nginx.all_certificates().map(|set| &set.value.refused);
@@ -305,8 +315,8 @@ fn covered(view: &View<'_>, report: &mut Report) {
                 continue;
             };
             let names = host.value.names();
-            let all = listed(&names);
-            let mut finding = COVERED
+            let all = format_list(&names);
+            let mut finding = CERTIFICATE_COVERAGE
                 .error(format!("no certificate covers {all}"))
                 .primary(host.origin.clone(), format!("`{name}` needs a certificate"));
             for certificate in nginx.all_certificates() {
@@ -317,8 +327,10 @@ fn covered(view: &View<'_>, report: &mut Report) {
             }
             let (_, parent) = name.as_str().split_once('.').unwrap_or_default();
             let covered = nginx.all_certificates().flat_map(|set| &set.value.names);
-            let mut stars = covered.filter_map(|name| name.value.as_str().strip_prefix("*."));
-            if stars.any(|star| name.as_str() == star || parent.ends_with(&format!(".{star}"))) {
+            let mut wildcards = covered.filter_map(|name| name.value.as_str().strip_prefix("*."));
+            if wildcards.any(|wildcard| {
+                name.as_str() == wildcard || parent.ends_with(&format!(".{wildcard}"))
+            }) {
                 finding = finding.note("`*` matches exactly one label of a name");
             }
             let covers: String = names
@@ -339,7 +351,7 @@ fn covered(view: &View<'_>, report: &mut Report) {
             let is_used = used.contains(&&certificate.value.name);
             if !is_used && !nginx.virtual_hosts.is_empty() {
                 report.push(
-                    COVERED
+                    CERTIFICATE_COVERAGE
                         .warning(format!(
                             "certificate `{}` is not used for any domain name",
                             certificate.value.name
@@ -352,7 +364,7 @@ fn covered(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn certificate(view: &View<'_>, report: &mut Report) {
+fn check_has_certificate(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
         let Some(first) = nginx.virtual_hosts.first() else {
             continue;
@@ -360,7 +372,7 @@ fn certificate(view: &View<'_>, report: &mut Report) {
         if nginx.all_certificates().next().is_none() {
             let name = &nginx.meta.name;
             report.push(
-                CERTIFICATE
+                HAS_CERTIFICATE
                     .error(format!("`{}` has no certificate", name.value))
                     .primary(name.origin.clone(), "needs a certificate for TLS")
                     .secondary(first.origin.clone(), format!("serves {}", first.value.name))
@@ -375,7 +387,7 @@ fn certificate(view: &View<'_>, report: &mut Report) {
 
 fn check_capacity(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
-        let (largest, allowed) = nginx.largest_body();
+        let (largest, allowed) = nginx.max_body_size();
         let capacity = nginx.body_buffer_size();
         let name = &nginx.meta.name.value;
         for (
@@ -386,8 +398,8 @@ fn check_capacity(view: &View<'_>, report: &mut Report) {
             },
         ) in nginx.custom_body_limits()
         {
-            let is_held = !route.unbuffered && (route.streaming || nginx.buffers_requests());
-            if is_held && !nginx.buffers_on_disk() && (limit > capacity || limit.bytes() == 0) {
+            let is_buffered = !route.unbuffered && (route.streaming || nginx.buffers_requests());
+            if is_buffered && !nginx.buffers_on_disk() && (limit > capacity || limit.bytes() == 0) {
                 report.push(
                     CAPACITY.warning(format!(
                         "`{name}` allows larger request bodies than fit into its {capacity} for them"

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use crate::component::{Lowering, name_of};
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::public::is_public;
 use crate::plan::PlatformService;
 use crate::product::nginx::Nginx;
@@ -13,7 +13,7 @@ pub(super) fn addresses(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<IpAddr> {
     let name = &nginx.meta.name.value;
     let floating = Vec::from_iter(
         lowering
-            .floating(name)
+            .floating_addresses(name)
             .iter()
             .map(|ip| IpAddr::from(ip.addr())),
     );
@@ -51,8 +51,9 @@ pub(super) fn advice(nginx: &Nginx, lowering: &Lowering<'_>) -> String {
     let kinds = [("A", ipv4), ("AAAA", ipv6)]
         .into_iter()
         .filter(|(_, all)| !all.is_empty());
-    match &Vec::from_iter(kinds.map(|(kind, all)| format!("its {kind} records to {}", listed(all))))
-        [..]
+    match &Vec::from_iter(
+        kinds.map(|(kind, all)| format!("its {kind} records to {}", format_list(all))),
+    )[..]
     {
         [] => "its A records to the public addresses that lead to the edge".to_owned(),
         kinds => kinds.join(", "),
@@ -60,7 +61,7 @@ pub(super) fn advice(nginx: &Nginx, lowering: &Lowering<'_>) -> String {
 }
 
 fn is_behind_balancer(nginx: &Nginx, lowering: &Lowering<'_>) -> bool {
-    let components = lowering.site.described.components.iter();
+    let components = lowering.site.description.components.iter();
     let virtual_ips =
         components.filter(|one| one.platform_service() == Some(PlatformService::VirtualAddress));
     let mut declared = virtual_ips.filter_map(|one| {

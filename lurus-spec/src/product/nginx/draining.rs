@@ -17,28 +17,30 @@ pub(super) fn draining(nginx: &Nginx, lowering: &Lowering<'_>) -> Option<Drainin
     let endpoints = destinations(nginx.routes()).into_keys();
     let groups = endpoints.filter_map(|endpoint| lowering.entry(endpoint));
     let mut servers: BTreeMap<Name, BTreeSet<Name>> = BTreeMap::new();
-    let (mut checks, mut forwarded) = (BTreeMap::new(), BTreeMap::new());
+    let (mut readiness_checks, mut forwarded) = (BTreeMap::new(), BTreeMap::new());
     for (group, port) in groups.filter(|(group, _)| lowering.members(group).len() > 1) {
-        let behind = host_local_dependencies(group, lowering);
+        let dependencies = host_local_dependencies(group, lowering);
         forwarded.extend(awaited_in_proxy(group, lowering));
         for server in lowering.members(group) {
-            let check = check(lowering, group, port, &server.name);
-            checks.extend(check.map(|check| (server.name.clone(), check)));
-            let behind = behind.iter().flat_map(|group| lowering.members(group));
-            let here = behind.filter(|member| member.host == server.host);
-            for member in here.chain([server]) {
-                let through = servers.entry(member.name.clone()).or_default();
-                through.insert(server.name.clone());
+            let check = readiness_command(lowering, group, port, &server.name);
+            readiness_checks.extend(check.map(|check| (server.name.clone(), check)));
+            let dependencies = dependencies
+                .iter()
+                .flat_map(|group| lowering.members(group));
+            let colocated = dependencies.filter(|member| member.host == server.host);
+            for member in colocated.chain([server]) {
+                let member_servers = servers.entry(member.name.clone()).or_default();
+                member_servers.insert(server.name.clone());
             }
         }
     }
     (!servers.is_empty()).then(|| Draining {
-        drain: script("drain"),
-        undrain: script("enable"),
-        list: script("drained"),
+        drain: script_command("drain"),
+        undrain: script_command("enable"),
+        list_drained: script_command("drained"),
         servers,
         forwarded,
-        checks,
+        readiness_checks,
         proxy_delay: Duration::secs(CHECK_INTERVAL + 1),
     })
 }
@@ -50,10 +52,10 @@ fn awaited_in_proxy(proxy: &Name, lowering: &Lowering<'_>) -> Vec<(Name, (Name, 
         return Vec::new();
     };
     // A request to a client of an instance may still lead to that instance, and other clients of Caddy never pause.
-    let mut called = BTreeSet::new();
+    let mut callees = BTreeSet::new();
     for (_, other) in lowering.declarations().filter(|(name, _)| *name != proxy) {
         let needed = other.needs.iter().map(|need| &need.endpoint.component);
-        called.extend(needed.filter(|to| *to != proxy || other.edge.is_none()));
+        callees.extend(needed.filter(|to| *to != proxy || other.edge.is_none()));
     }
     let mut ports: BTreeMap<&Name, Vec<&PortName>> = BTreeMap::new();
     for Need { endpoint, .. } in &own.needs {
@@ -61,22 +63,22 @@ fn awaited_in_proxy(proxy: &Name, lowering: &Lowering<'_>) -> Vec<(Name, (Name, 
         let is_http = lowering
             .endpoint(endpoint)
             .is_some_and(|found| found.protocol == "http");
-        match lowering.reached(proxy, endpoint) {
+        match lowering.resolve_endpoint(proxy, endpoint) {
             Some(ResolvedEndpoint::Colocated { group, port })
                 if is_http && *group == endpoint.component =>
             {
                 ports.entry(group).or_default().push(port);
             }
-            _ => drop(called.insert(&endpoint.component)),
+            _ => drop(callees.insert(&endpoint.component)),
         }
     }
-    ports.retain(|service, _| !called.contains(service) && !called.contains(proxy));
-    let script = on_one_line(include_str!("forwarded.sh"));
+    ports.retain(|service, _| !callees.contains(service) && !callees.contains(proxy));
+    let script = join_script_lines(include_str!("forwarded.sh"));
     let mut commands = Vec::new();
     for (service, ports) in ports {
         for instance in lowering.members(service) {
             let mut proxies = lowering.members(proxy).iter();
-            let Some(here) = proxies.find(|one| one.host == instance.host) else {
+            let Some(colocated) = proxies.find(|one| one.host == instance.host) else {
                 continue;
             };
             let address = |port: &&PortName| Symbol::Inside(instance.name.clone(), (*port).clone());
@@ -84,14 +86,14 @@ fn awaited_in_proxy(proxy: &Name, lowering: &Lowering<'_>) -> Vec<(Name, (Name, 
             let addresses = Vec::from_iter(addresses).join(" ");
             let args = ["sh", "-c", &script, "sh", &addresses].map(str::to_owned);
             let args = args.map(Text::from).to_vec();
-            commands.push((instance.name.clone(), (here.name.clone(), args)));
+            commands.push((instance.name.clone(), (colocated.name.clone(), args)));
         }
     }
     commands
 }
 
 /// The input of `eject.sh`; empty if no server has another one to take its requests.
-pub(super) fn checks(nginx: &Nginx, lowering: &Lowering<'_>) -> String {
+pub(super) fn readiness_checks(nginx: &Nginx, lowering: &Lowering<'_>) -> String {
     let mut all: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for endpoint in destinations(nginx.routes()).into_keys() {
         let entry = lowering.entry(endpoint);
@@ -102,7 +104,7 @@ pub(super) fn checks(nginx: &Nginx, lowering: &Lowering<'_>) -> String {
         let onward_routes: Vec<_> = lowering
             .endpoint(endpoint)
             .into_iter()
-            .flat_map(|found| &found.hands_on)
+            .flat_map(|found| &found.forwarded_routes)
             .filter(|onward_route| is_checked_through(endpoint, &onward_route.to, lowering))
             .collect();
         for server in lowering.members(group) {
@@ -114,7 +116,7 @@ pub(super) fn checks(nginx: &Nginx, lowering: &Lowering<'_>) -> String {
                 all.insert(format!("{}:{service}", server.name), args);
             }
             let own = all.entry(server.name.to_string()).or_insert(vec![address]);
-            if let Some(args) = request(lowering, group, port, &server.name) {
+            if let Some(args) = readiness_request(lowering, group, port, &server.name) {
                 *own = args;
             }
         }
@@ -136,7 +138,7 @@ pub(super) fn is_checked_through(
 }
 
 /// The address, the path and the headers of a server's readiness check.
-fn request(
+fn readiness_request(
     lowering: &Lowering<'_>,
     group: &Name,
     port: &PortName,
@@ -162,28 +164,28 @@ fn http_check(lowering: &Lowering<'_>, service: &Name, address: String, path: &s
 }
 
 /// The command that names the servers that an instance has ejected.
-pub(super) fn summary() -> Vec<Text> {
+pub(super) fn ejected_summary_command() -> Vec<Text> {
     let line = format!("[ ! -e /tmp/eject.sh ] || sh {SCRIPT} ejected | xargs -r echo ejected");
     ["sh", "-c", &line].map(Text::literal).into()
 }
 
 /// The command with which Nginx runs the HTTP readiness check of a server; `None` if it has none.
-pub(super) fn check(
+pub(super) fn readiness_command(
     lowering: &Lowering<'_>,
     group: &Name,
     port: &PortName,
     server: &Name,
 ) -> Option<Vec<Text>> {
-    const CONNECT: &str =
+    const CONNECT_SCRIPT: &str =
         r#"at=$1 probe=$2; shift 2; exec nc -w 4 "${at%:*}" "${at##*:}" -e sh -c "$probe" sh "$@""#;
-    let mut args = request(lowering, group, port, server)?;
-    args.insert(1, on_one_line(include_str!("probe.sh")));
-    let shell = ["sh", "-c", CONNECT, "sh"].map(str::to_owned);
+    let mut args = readiness_request(lowering, group, port, server)?;
+    args.insert(1, join_script_lines(include_str!("probe.sh")));
+    let shell = ["sh", "-c", CONNECT_SCRIPT, "sh"].map(str::to_owned);
     Some(shell.into_iter().chain(args).map(Text::from).collect())
 }
 
 /// A script whose commands each have one line.
-pub(super) fn on_one_line(script: &str) -> String {
+pub(super) fn join_script_lines(script: &str) -> String {
     let commands = script.lines().filter(|line| !line.starts_with('#'));
     commands.collect::<Vec<_>>().join("; ")
 }
@@ -206,18 +208,18 @@ fn host_local_dependencies<'a>(group: &'a Name, lowering: &Lowering<'a>) -> BTre
     found
 }
 
-fn script(verb: &str) -> Vec<String> {
+fn script_command(verb: &str) -> Vec<String> {
     let call = format!("[ ! -e {SCRIPT} ] || exec sh {SCRIPT} {verb} \"$@\"");
     ["sh", "-c", &call, "sh"].map(str::to_owned).to_vec()
 }
 
 /// Reports drained servers as drift. Each instance has its own, so each is asked.
-pub(super) fn comparisons(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+pub(super) fn drift_checks(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
     if draining(nginx, lowering).is_none() {
         return Vec::new();
     }
     let instances = lowering.members(&nginx.meta.name.value).iter();
-    let comparisons = instances.map(|instance| {
+    let checks_by_instance = instances.map(|instance| {
         let name = &instance.name;
         let report = format!(
             "[ ! -e {SCRIPT} ] || for server in $(sh {SCRIPT} drained); do \
@@ -232,5 +234,5 @@ pub(super) fn comparisons(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<DriftCh
             command: ["sh", "-c", &report].map(str::to_owned).to_vec(),
         }
     });
-    comparisons.collect()
+    checks_by_instance.collect()
 }

@@ -2,18 +2,18 @@
 
 use super::Nginx;
 use super::parsed::statements;
-use super::policy::{as_fact, restricts};
+use super::policy::{as_fact, may_restrict};
 use super::routes::Routes;
-use crate::guarantees::{Addresses, Admission, Kind, MAINTENANCE, NOBODY, Writer};
+use crate::guarantees::{AddressRange, Admission, Kind, MAINTENANCE_FACT, NOBODY, Writer};
 use crate::plan::Details;
 use crate::product::common::http::nginx_syntax::Statement;
 
 pub(super) fn describe(nginx: &Nginx, details: &mut Details) {
     let name = &nginx.meta.name.value;
     nginx.access_options().describe(details);
-    others(
+    unevaluated_guards(
         &statements(&nginx.directives),
-        &mut details.about(name, Kind::Reach),
+        &mut details.fact_writer(name, Kind::Reach),
     );
     for host in nginx.virtual_hosts.iter().map(|set| &set.value) {
         let subject = format!("{name}/{}", host.name);
@@ -21,9 +21,11 @@ pub(super) fn describe(nginx: &Nginx, details: &mut Details) {
             continue;
         }
         if host.maintenance.is_some() {
-            details.about(&subject, Kind::Survival).allows(MAINTENANCE);
+            details
+                .fact_writer(&subject, Kind::Survival)
+                .allows(MAINTENANCE_FACT);
         }
-        let mut site = details.about(subject, Kind::Reach);
+        let mut site = details.fact_writer(subject, Kind::Reach);
         let admissions = Routes::of(nginx, host).admissions();
         if admissions.is_empty() {
             site.allows(NOBODY);
@@ -37,11 +39,11 @@ pub(super) fn describe(nginx: &Nginx, details: &mut Details) {
         for admission in admissions {
             site.allows(&admission.to_string());
         }
-        others(&statements(&host.directives), &mut site);
+        unevaluated_guards(&statements(&host.directives), &mut site);
         for route in &host.routes {
             for statement in statements(&route.directives)
                 .iter()
-                .filter(|one| opens(one))
+                .filter(|one| may_widen_access(one))
             {
                 site.allows(&format!(
                     "{} on route {}",
@@ -54,28 +56,31 @@ pub(super) fn describe(nginx: &Nginx, details: &mut Details) {
 }
 
 fn restricts_address(admission: &Admission) -> bool {
-    admission.clients.from != Addresses::ANYONE || !admission.clients.but.is_empty()
+    admission.clients.sources != AddressRange::ANYONE || !admission.clients.excluded.is_empty()
 }
 
 /// The directives that Lurus does not evaluate, but whose words show that they open or restrict something.
-fn others(block: &[Statement<'_>], writer: &mut Writer<'_>) {
+fn unevaluated_guards(block: &[Statement<'_>], writer: &mut Writer<'_>) {
     for statement in block {
-        if opens(statement) {
+        if may_widen_access(statement) {
             writer.allows(&as_fact(statement));
-        } else if restricts(statement) {
+        } else if may_restrict(statement) {
             writer.ensures(&as_fact(statement));
         }
     }
 }
 
 /// Whether a block may let in clients that the block around it does not.
-fn opens(statement: &Statement<'_>) -> bool {
-    const OPENS: [&str; 5] = [
+fn may_widen_access(statement: &Statement<'_>) -> bool {
+    const WIDENING_DIRECTIVES: [&str; 5] = [
         " allow ",
         "auth_basic off",
         "auth_request off",
         "satisfy any",
         "_pass ",
     ];
-    statement.block.is_some() && OPENS.iter().any(|words| statement.text.contains(words))
+    statement.block.is_some()
+        && WIDENING_DIRECTIVES
+            .iter()
+            .any(|words| statement.text.contains(words))
 }

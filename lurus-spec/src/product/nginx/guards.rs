@@ -10,7 +10,7 @@ use crate::component::EndpointRef;
 /// What a route hands down.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Guards<'a> {
-    list: Vec<&'a str>,
+    access_list: Vec<&'a str>,
     pub(super) has_closed_list: bool,
     password_file: Option<String>,
     /// The path that `auth_request` asks, and the service that it guards.
@@ -20,26 +20,28 @@ pub(super) struct Guards<'a> {
 
 impl<'a> Guards<'a> {
     /// With those of a route, which has the rules `policy`.
-    pub(super) fn with(
+    pub(super) fn with_route(
         mut self,
         route: &'a Route,
         policy: &Policy,
         is_in_closed_list: bool,
     ) -> Self {
-        let own = statements(&route.directives);
-        let last = |name: &str| own.iter().rfind(|one| one.name() == name);
-        let list = policy::list(&own);
+        let route_statements = statements(&route.directives);
+        let last = |name: &str| route_statements.iter().rfind(|one| one.name() == name);
+        let list = policy::access_entries(&route_statements);
         let restricts = list.iter().any(|(allows, _)| !allows)
-            && (policy::is_closed(&list) || !is_in_closed_list);
+            && (policy::denies_by_default(&list) || !is_in_closed_list);
         if restricts {
-            let entries = own.iter().filter(|one| is_entry(one.name()));
-            self.list = entries.map(|one| one.text).collect();
-            self.has_closed_list = policy::is_closed(&list);
+            let entries = route_statements
+                .iter()
+                .filter(|one| is_access_entry(one.name()));
+            self.access_list = entries.map(|one| one.text).collect();
+            self.has_closed_list = policy::denies_by_default(&list);
         }
-        let says_password = route.login.is_some()
+        let sets_password = route.login.is_some()
             || last("auth_basic").is_some()
             || last("auth_basic_user_file").is_some();
-        let password = policy.password().filter(|_| says_password);
+        let password = policy.required_password_file().filter(|_| sets_password);
         if let Some(file) = password {
             self.password_file = Some(file.to_owned());
         }
@@ -56,12 +58,14 @@ impl<'a> Guards<'a> {
 
     /// The statements for a longer route, without those that it has itself.
     pub(super) fn for_route(&self, host: &VirtualHost, route: &Route) -> Vec<String> {
-        let own = statements(&route.directives);
-        let has = |name: &str| own.iter().any(|one| one.name() == name);
-        let has_list = own.iter().any(|one| is_entry(one.name()));
+        let route_statements = statements(&route.directives);
+        let has = |name: &str| route_statements.iter().any(|one| one.name() == name);
+        let has_list = route_statements
+            .iter()
+            .any(|one| is_access_entry(one.name()));
         let mut lines = Vec::new();
         if !has_list {
-            lines.extend(self.list.iter().map(ToString::to_string));
+            lines.extend(self.access_list.iter().map(ToString::to_string));
         }
         if let Some(file) = self.password_file.as_ref()
             && route.login.is_none()
@@ -74,18 +78,18 @@ impl<'a> Guards<'a> {
             }
         }
         // The service that checks logins also has the login page.
-        let checks_logins = |(asked, guarded): &(&str, &EndpointRef)| {
+        let checks_logins = |(subrequest_path, guarded): &(&str, &EndpointRef)| {
             let routes = host.prefix_routes();
-            let matching = routes.filter(|one| asked.starts_with(one.path.as_str()));
-            let answering = matching.max_by_key(|one| one.path.as_str().len());
+            let matching = routes.filter(|one| subrequest_path.starts_with(one.path.as_str()));
+            let matched_route = matching.max_by_key(|one| one.path.as_str().len());
             route.is_prefix()
                 && route.to != **guarded
-                && answering.is_some_and(|one| one.path == route.path)
+                && matched_route.is_some_and(|one| one.path == route.path)
         };
-        if let Some((asked, _)) = self.auth_request.filter(|one| !checks_logins(one))
+        if let Some((subrequest_path, _)) = self.auth_request.filter(|one| !checks_logins(one))
             && !has("auth_request")
         {
-            lines.push(format!("auth_request {asked};"));
+            lines.push(format!("auth_request {subrequest_path};"));
         }
         // With `satisfy any`, the inherited guards would be ways around its own.
         let has_own = has_list
@@ -99,12 +103,12 @@ impl<'a> Guards<'a> {
 }
 
 /// The statements by which a public route leaves the guards of its site behind.
-pub(super) fn lifted(site: &Policy, route: &Route) -> Vec<String> {
-    let own = statements(&route.directives);
-    let lacks = |name: &str| own.iter().all(|one| one.name() != name);
+pub(super) fn guard_removal_statements(site: &Policy, route: &Route) -> Vec<String> {
+    let route_statements = statements(&route.directives);
+    let lacks = |name: &str| route_statements.iter().all(|one| one.name() != name);
     let lines = [
         (
-            !site.list.is_empty() && lacks("allow") && lacks("deny"),
+            !site.access_list.is_empty() && lacks("allow") && lacks("deny"),
             "allow all;",
         ),
         (
@@ -121,6 +125,6 @@ pub(super) fn lifted(site: &Policy, route: &Route) -> Vec<String> {
     needed.map(|(_, line)| line.to_owned()).collect()
 }
 
-fn is_entry(name: &str) -> bool {
+fn is_access_entry(name: &str) -> bool {
     matches!(name, "allow" | "deny")
 }

@@ -15,12 +15,13 @@ pub(in crate::product::nginx) struct Location<'a> {
 }
 
 impl<'a> Location<'a> {
-    pub(in crate::product::nginx) fn of(statement: &Statement<'a>) -> Option<Self> {
-        Self::any(statement).filter(|own| !own.path.starts_with('@') && !own.has("internal"))
+    pub(in crate::product::nginx) fn parse_public(statement: &Statement<'a>) -> Option<Self> {
+        Self::parse(statement)
+            .filter(|own| !own.path.starts_with('@') && !own.has_directive("internal"))
     }
 
     /// Also one that only Nginx itself can request.
-    pub(in crate::product::nginx) fn any(statement: &Statement<'a>) -> Option<Self> {
+    pub(in crate::product::nginx) fn parse(statement: &Statement<'a>) -> Option<Self> {
         let (modifier, path) = match statement.words[..] {
             ["location", modifier, path] => (modifier, path),
             ["location", both] => ["=", "~*", "~", ""]
@@ -35,7 +36,7 @@ impl<'a> Location<'a> {
         })
     }
 
-    fn has(&self, name: &str) -> bool {
+    fn has_directive(&self, name: &str) -> bool {
         self.children.iter().any(|child| child.name() == name)
     }
 
@@ -45,7 +46,8 @@ impl<'a> Location<'a> {
 
     /// Whether Nginx can choose it without trying the regular expressions before it, which deny paths.
     pub(super) fn skips_denials(&self) -> bool {
-        matches!(self.modifier, "=" | "^~") || (!self.is_pattern() && self.has("location"))
+        matches!(self.modifier, "=" | "^~")
+            || (!self.is_pattern() && self.has_directive("location"))
     }
 
     /// Whether it takes every request of the route with this path. Of regular expressions, only plain beginnings are understood.
@@ -84,10 +86,10 @@ impl<'a> Location<'a> {
     }
 
     /// Whether its requests get an answer. Otherwise Nginx looks for a file, and the edge has none.
-    pub(super) fn answers(&self) -> bool {
+    pub(super) fn has_handler(&self) -> bool {
         self.children.iter().any(|child| match child.name() {
             "return" | "rewrite" | "empty_gif" | "stub_status" => true,
-            "deny" => child.word(1) == "all" && !self.has("allow"),
+            "deny" => child.word(1) == "all" && !self.has_directive("allow"),
             "try_files" => child.words.last().is_some_and(|to| to.starts_with('@')),
             name => name.ends_with("_pass") || name.starts_with("content_by"),
         })
@@ -97,7 +99,7 @@ impl<'a> Location<'a> {
 /// Whether a route or a directive has the `location` for all remaining paths.
 pub(in crate::product::nginx) fn has_root(host: &VirtualHost) -> bool {
     let own = statements(&host.directives);
-    let mut locations = own.iter().filter_map(Location::any);
+    let mut locations = own.iter().filter_map(Location::parse);
     host.prefix_routes().any(|route| route.path.as_str() == "/")
         || locations.any(|one| one.path == "/" && matches!(one.modifier, "" | "^~"))
 }

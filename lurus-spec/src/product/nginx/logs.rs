@@ -9,7 +9,7 @@ use crate::product::nginx::Nginx;
 use crate::product::nginx::directives::CustomDirective;
 use crate::report::Report;
 
-pub(super) const HARMLESS: Rule = Rule {
+pub(super) const SAFE_LOGGING: Rule = Rule {
     code: "L1261",
     ensures: "Ensure logging cannot stop Nginx.",
     explain: r#"While the container runtime restarts, nobody reads the output of a container, and a worker that logs there blocks after a few hundred
@@ -20,7 +20,7 @@ To ship the log, send it over UDP, which never blocks:
 
     .directive("access_log syslog:server=127.0.0.1:514 main;")"#,
     source: "pipe(7): a write to a full pipe blocks; seen with nginx 1.30",
-    check: Check::Described(harmless),
+    check: Check::Described(check_safe_logging),
 };
 
 impl Nginx {
@@ -37,14 +37,14 @@ impl Nginx {
     }
 }
 
-fn harmless(view: &View<'_>, report: &mut Report) {
+fn check_safe_logging(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
         let max = Size::of_bytes(nginx.body_buffer_size().bytes() / 8);
         if let (Some(set), false) = (&nginx.access_log, nginx.buffers_on_disk())
             && set.value > max
         {
             report.push(
-                HARMLESS
+                SAFE_LOGGING
                     .error("the access log would take the memory for request bodies")
                     .primary(set.origin.clone(), format!("more than {max}"))
                     .help("remove `.buffer_in_memory()`, which moves both to the disk"),
@@ -57,7 +57,7 @@ fn harmless(view: &View<'_>, report: &mut Report) {
                     && !to.starts_with("syslog:")
                 {
                     report.push(
-                        HARMLESS
+                        SAFE_LOGGING
                             .warning(format!("this `{name}` can stop Nginx"))
                             .primary(block.origin.clone(), "can block, or grow without a limit")
                             .help("remove it, or send it to `syslog:server=ADDRESS`"),

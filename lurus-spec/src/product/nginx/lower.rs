@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use crate::component::{EndpointRef, Lowering, is_since};
+use crate::component::{EndpointRef, Lowering, is_at_least_version};
 use crate::literal::{Cidr, Duration, Size};
 use crate::localization::Words;
 use crate::plan::ambiguous_paths::{self, RejectedRequests};
@@ -12,9 +12,11 @@ use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Content, Cost, DeniedPath, Health, KernelSetting,
     Resources, Stop, Symbol, Text, Workload, checked,
 };
-use crate::product::common::http::balancer::{HEALTHY, destinations, low_ports, time};
+use crate::product::common::http::balancer::{
+    HEALTH_PATH, allow_low_ports, destinations, format_duration,
+};
 use crate::product::nginx::access::Proxies;
-use crate::product::nginx::certificates::{folder, provided};
+use crate::product::nginx::certificates::{folder, provided_files};
 use crate::product::nginx::directives::inheritance::Block;
 use crate::product::nginx::draining::is_checked_through;
 use crate::product::nginx::location::{self, asset_upstream, upstream, upstream_of};
@@ -171,13 +173,13 @@ pub(super) struct Location {
 /// The command that loads a changed `nginx.conf`. Nginx keeps the old configuration if the new one is invalid.
 const RELOAD_CONFIGURATION: &str = "sh /etc/nginx/nginx.sh reload";
 /// The command that loads changed certificates.
-const RELOAD: &str = "nginx -s reload";
+const RELOAD_CERTIFICATES: &str = "nginx -s reload";
 /// The first release with `keepalive_min_timeout` and `ssl_certificate_cache`.
 const KEEPALIVE_MIN_TIMEOUT_SINCE: [u64; 3] = [1, 27, 4];
 /// The user of the program in the image, which is not root.
 const USER: &str = "101:101";
 /// Only root may listen on ports below this one, unless a kernel setting allows it.
-const PRIVILEGED: u16 = 1024;
+const FIRST_UNPRIVILEGED_PORT: u16 = 1024;
 
 pub(super) fn lower(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Workload> {
     let meta = &nginx.meta;
@@ -195,7 +197,7 @@ pub(super) fn lower(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Workload> {
         ("logs.sh", include_str!("logs.sh").to_owned()),
         ("access-log.tsv", format!("{log}\t{limit}\n")),
     ];
-    let checks = super::draining::checks(nginx, lowering);
+    let checks = super::draining::readiness_checks(nginx, lowering);
     if !checks.is_empty() {
         files.extend([
             ("eject.sh", include_str!("eject.sh").to_owned()),
@@ -211,7 +213,7 @@ pub(super) fn lower(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Workload> {
     });
     let provided = nginx
         .all_certificates()
-        .map(|set| provided(set, Cost::Reload(RELOAD.to_owned())));
+        .map(|set| provided_files(set, Cost::Reload(RELOAD_CERTIFICATES.to_owned())));
     let logins = nginx.logins().into_iter().map(|(user, secret)| {
         let variable = format!("BASIC_AUTH_{}", user.as_str().to_ascii_uppercase());
         (checked(&variable), Symbol::Secret(secret.name).into())
@@ -229,10 +231,10 @@ pub(super) fn lower(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Workload> {
         env: logins
             .chain(super::tokens::variables(nginx, lowering))
             .collect(),
-        provided: provided.collect(),
-        tries: Some(["nginx", "-t"].map(str::to_owned).to_vec()),
+        provided_files: provided.collect(),
+        config_test: Some(["nginx", "-t"].map(str::to_owned).to_vec()),
         draining: super::draining::draining(nginx, lowering),
-        health: Some(Health::http(STATUS, HEALTHY, Duration::secs(10))),
+        health: Some(Health::http(STATUS, HEALTH_PATH, Duration::secs(10))),
         stop: Stop {
             // SIGTERM would interrupt running requests.
             signal: Some("SIGQUIT"),
@@ -241,7 +243,7 @@ pub(super) fn lower(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Workload> {
         },
         scratch: vec![checked("/tmp")],
         scratch_size: Some(nginx.body_buffer_size()),
-        kernel: kernel(nginx, lowering),
+        kernel: kernel_settings(nginx, lowering),
         published: vec![HTTP.into(), HTTPS.into()],
         ..lowering.workload(
             meta,
@@ -274,7 +276,7 @@ fn exporter(nginx: &Nginx, lowering: &Lowering<'_>) -> Workload {
             format!("--nginx.scrape-uri=http://{instance}/stub_status").into(),
             format!("--web.listen-address={bind}:{port}").into(),
         ],
-        unprivileged: Some((101, 101)),
+        unprivileged_user: Some((101, 101)),
         ..lowering.workload(
             meta,
             &meta.derive("exporter"),
@@ -292,8 +294,8 @@ pub(super) fn client_access(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Clien
     let routes = hosts.flat_map(|host| {
         let routes = host.prefix_routes().filter(|route| !route.is_grpc());
         routes.filter_map(|route| {
-            let answering = lowering.answering(&route.to, route.path.as_str())?;
-            let (group, port) = lowering.entry(answering)?;
+            let backend = lowering.answering_endpoint(&route.to, route.path.as_str())?;
+            let (group, port) = lowering.entry(backend)?;
             let path = match route.streaming {
                 true => route.path.to_string(),
                 false => lowering
@@ -301,12 +303,12 @@ pub(super) fn client_access(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Clien
                     .filter(|path| path.starts_with(route.path.as_str()))?
                     .to_owned(),
             };
-            let asked = map([
+            let request = map([
                 ("host", host.name.to_string()),
                 ("path", path),
                 ("to", group.to_string()),
             ]);
-            Some(asked.with_some("streaming", route.streaming.then_some(true)))
+            Some(request.with_some("streaming", route.streaming.then_some(true)))
         })
     });
     let routes: Vec<Node> = routes.collect();
@@ -325,15 +327,20 @@ pub(super) fn client_access(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Clien
 
 /// The kernel settings that Nginx needs because it does not run as root: it listens on ports below 1024, and on floating
 /// addresses that may be on another host at the moment.
-fn kernel(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<KernelSetting> {
+fn kernel_settings(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<KernelSetting> {
     let ports = [
         nginx.http_port_or_default().value.get(),
         nginx.https_port_or_default().value.get(),
     ];
-    let lowest = ports.into_iter().filter(|port| *port < PRIVILEGED).min();
-    let floats = !lowering.floating(&nginx.meta.name.value).is_empty();
-    let low_ports = lowest.map(low_ports);
-    let absent = floats.then(|| KernelSetting {
+    let lowest = ports
+        .into_iter()
+        .filter(|port| *port < FIRST_UNPRIVILEGED_PORT)
+        .min();
+    let has_floating_ip = !lowering
+        .floating_addresses(&nginx.meta.name.value)
+        .is_empty();
+    let low_ports = lowest.map(allow_low_ports);
+    let absent = has_floating_ip.then(|| KernelSetting {
         key: "net.ipv4.ip_nonlocal_bind",
         value: "1".to_owned(),
         why: "Lets a program bind to a virtual IP address that is currently on another host.",
@@ -344,19 +351,19 @@ fn kernel(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<KernelSetting> {
 fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
     let name = &nginx.meta.name.value;
     let port = |port: &'static str| Symbol::OwnPort(port.into()).token();
-    let floating = lowering.floating(name);
+    let floating = lowering.floating_addresses(name);
     let bind = Symbol::OwnBind.token();
     let https = nginx.https_port_or_default().value.get();
     let proxies = Proxies::of(nginx, lowering);
-    let mut generated = headers::of_edge(&proxies);
-    generated.extend(headers::untrusted(nginx, &proxies, "proxy"));
+    let mut generated = headers::edge_headers(&proxies);
+    generated.extend(headers::strip_untrusted(nginx, &proxies, "proxy"));
     generated.push(format!(
         "limit_conn clients {};",
         nginx.max_client_requests()
     ));
-    let http = Block::default().inner(nginx, &generated, &nginx.directives, &[]);
+    let http = Block::default().nested_block(nginx, &generated, &nginx.directives, &[]);
     let choices = destinations(nginx.routes()).into_keys();
-    let choices = choices.filter_map(|endpoint| choice(endpoint, lowering));
+    let choices = choices.filter_map(|endpoint| upstream_map(endpoint, lowering));
     let hosts = nginx.virtual_hosts.iter();
     let hosts = hosts.map(|host| virtual_host(nginx, &host.value, &http, lowering));
     let hosts: Vec<Host> = hosts.collect();
@@ -368,8 +375,8 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
         },
         logs_errors_only: nginx.log_errors_only.is_some(),
         keepalive: keepalive(nginx),
-        defaults: defaults(nginx),
-        dot_segments: ambiguous_paths::dot_segments(),
+        defaults: default_directives(nginx),
+        dot_segments: ambiguous_paths::dot_segment_pattern(),
         proxies,
         default_certificate: first.certificate.clone(),
         default_key: first.key.clone(),
@@ -379,7 +386,7 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
             .chain(floating.iter().map(ToString::to_string))
             .collect(),
         bind,
-        public: public(nginx, lowering),
+        public: public_listeners(nginx, lowering),
         http_port: port(HTTP),
         https_port: port(HTTPS),
         redirect_port: match https {
@@ -391,7 +398,7 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
         workers: nginx.worker_count(&lowering.site),
         buffers: nginx.buffer_folder(),
         buffers_requests: nginx.buffers_requests(),
-        response_buffer: size(nginx.response_buffer()),
+        response_buffer: format_size(nginx.response_buffer()),
         compresses: nginx.compress.is_some(),
         has_texts: nginx
             .virtual_hosts
@@ -399,9 +406,12 @@ fn configuration(nginx: &Nginx, lowering: &Lowering<'_>) -> Configuration {
             .any(|host| !host.value.headers.is_empty() || host.value.maintenance.is_some()),
         directives: http.lines,
         choices: choices.collect(),
-        keeps_connections: is_since(&lowering.image(&nginx.meta), &KEEPALIVE_MIN_TIMEOUT_SINCE),
-        drain: time(nginx.drain_or_default().value),
-        max_body: size(nginx.largest_body().0),
+        keeps_connections: is_at_least_version(
+            &lowering.image(&nginx.meta),
+            &KEEPALIVE_MIN_TIMEOUT_SINCE,
+        ),
+        drain: format_duration(nginx.drain_or_default().value),
+        max_body: format_size(nginx.max_body_size().0),
         tries: nginx.tries_or_default().value,
         scrapers: scrapers(nginx, lowering),
         upstreams: upstreams(nginx, lowering),
@@ -419,7 +429,7 @@ fn keepalive(nginx: &Nginx) -> Vec<&'static str> {
     names
 }
 
-fn defaults(nginx: &Nginx) -> Vec<&'static str> {
+fn default_directives(nginx: &Nginx) -> Vec<&'static str> {
     let statements = parsed::statements(&nginx.directives);
     let mut lines = vec![
         // Nginx's own key has the upstream's name, which sites share.
@@ -439,29 +449,29 @@ fn upstreams(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Upstream> {
     let mut all = Vec::new();
     for endpoint in destinations(nginx.routes()).into_keys() {
         // A client has to reach the same proxy before that can pick the same instance on its host.
-        let further = lowering.declaration(&endpoint.component);
-        let further = further.map(|proxy| proxy.edge_options.sticky.clone());
-        let further = further.unwrap_or_default();
+        let sticky_downstream = lowering.declaration(&endpoint.component);
+        let sticky_downstream = sticky_downstream.map(|proxy| proxy.edge_options.sticky.clone());
+        let sticky_downstream = sticky_downstream.unwrap_or_default();
         let is_sticky = |route: &Route| route.sticky && route.to == *endpoint;
-        let sticky = !further.is_empty() || nginx.routes().any(is_sticky);
-        let behind = behind(endpoint, lowering);
+        let sticky = !sticky_downstream.is_empty() || nginx.routes().any(is_sticky);
+        let onward_services = forwarded_services(endpoint, lowering);
         let first = lowering
             .endpoint(endpoint)
-            .and_then(|found| found.hands_on.first());
+            .and_then(|found| found.forwarded_routes.first());
         let only = first
-            .filter(|_| behind.is_empty())
+            .filter(|_| onward_services.is_empty())
             .map(|onward_route| &onward_route.to);
         let mut parts = vec![(upstream(endpoint), sticky, only)];
-        for service in behind {
+        for service in onward_services {
             parts.push((
                 upstream_of(endpoint, service),
-                further.contains(service),
+                sticky_downstream.contains(service),
                 Some(service),
             ));
         }
         for (name, sticky, service) in parts {
             let service = service.filter(|service| is_checked_through(endpoint, service, lowering));
-            let servers = servers(endpoint, lowering, |member| match service {
+            let servers = upstream_servers(endpoint, lowering, |member| match service {
                 Some(service) => format!("{member}:{} {member}", service.component),
                 None => member.to_owned(),
             });
@@ -471,17 +481,17 @@ fn upstreams(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Upstream> {
                 name,
                 sticky,
                 are_proxies,
-                zone: zone(servers.len() * if are_proxies { 2 } else { 1 }),
+                zone: zone_size(servers.len() * if are_proxies { 2 } else { 1 }),
                 servers,
             });
         }
     }
     for endpoint in destinations(nginx.routes().filter(|route| route.assets)).into_keys() {
         // They are never drained: the last old instance has the only assets for the pages that it has just sent.
-        let servers = servers(endpoint, lowering, |member| format!("{member} -"));
+        let servers = upstream_servers(endpoint, lowering, |member| format!("{member} -"));
         all.push(Upstream {
             name: asset_upstream(endpoint),
-            zone: zone(servers.len()),
+            zone: zone_size(servers.len()),
             servers,
             ..Upstream::default()
         });
@@ -490,22 +500,22 @@ fn upstreams(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Upstream> {
 }
 
 /// The size of an upstream's zone in KiB. Nginx does not start unless all servers fit, and each takes more than 1 KiB.
-fn zone(servers: usize) -> usize {
+fn zone_size(servers: usize) -> usize {
     (32 + 2 * servers).next_power_of_two()
 }
 
 /// The addresses that may read the statistics. Every instance lists the exporters of all, so a long list is joined into ranges.
 fn scrapers(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<String> {
-    const LONG: usize = 16;
+    const MAX_SCRAPER_ADDRESSES: usize = 16;
     let mut sources = lowering.sources(&nginx.meta.name.value, STATUS);
-    if sources.len() > LONG {
+    if sources.len() > MAX_SCRAPER_ADDRESSES {
         sources = Cidr::aggregated(sources);
     }
     sources.iter().map(ToString::to_string).collect()
 }
 
-fn public(nginx: &Nginx, lowering: &Lowering<'_>) -> PublicListeners {
-    if !lowering.has_public(&nginx.meta) {
+fn public_listeners(nginx: &Nginx, lowering: &Lowering<'_>) -> PublicListeners {
+    if !lowering.has_public_address(&nginx.meta) {
         return PublicListeners::default();
     }
     let http = nginx.http_port_or_default().value;
@@ -525,7 +535,7 @@ fn public(nginx: &Nginx, lowering: &Lowering<'_>) -> PublicListeners {
     }
 }
 
-fn servers(
+fn upstream_servers(
     endpoint: &EndpointRef,
     lowering: &Lowering<'_>,
     names: impl Fn(&str) -> String,
@@ -548,8 +558,13 @@ fn servers(
 }
 
 /// The services to which an endpoint forwards requests. Empty if it forwards all of them to one service.
-fn behind<'a>(endpoint: &EndpointRef, lowering: &Lowering<'a>) -> BTreeSet<&'a EndpointRef> {
-    let onward_routes = lowering.endpoint(endpoint).map(|found| &found.hands_on);
+fn forwarded_services<'a>(
+    endpoint: &EndpointRef,
+    lowering: &Lowering<'a>,
+) -> BTreeSet<&'a EndpointRef> {
+    let onward_routes = lowering
+        .endpoint(endpoint)
+        .map(|found| &found.forwarded_routes);
     let services: BTreeSet<&EndpointRef> = onward_routes
         .into_iter()
         .flatten()
@@ -562,11 +577,15 @@ fn behind<'a>(endpoint: &EndpointRef, lowering: &Lowering<'a>) -> BTreeSet<&'a E
 }
 
 /// How the upstream of an endpoint is chosen for a request. `None` if the endpoint has only one.
-fn choice(endpoint: &EndpointRef, lowering: &Lowering<'_>) -> Option<UpstreamMap> {
-    if behind(endpoint, lowering).is_empty() {
+fn upstream_map(endpoint: &EndpointRef, lowering: &Lowering<'_>) -> Option<UpstreamMap> {
+    if forwarded_services(endpoint, lowering).is_empty() {
         return None;
     }
-    let mut onward_routes: Vec<_> = lowering.endpoint(endpoint)?.hands_on.iter().collect();
+    let mut onward_routes: Vec<_> = lowering
+        .endpoint(endpoint)?
+        .forwarded_routes
+        .iter()
+        .collect();
     onward_routes.sort_by_key(|onward_route| std::cmp::Reverse(onward_route.path.len()));
     let pattern = |path: &str| {
         let bare = path.strip_suffix('/').filter(|bare| !bare.is_empty());
@@ -587,13 +606,13 @@ fn choice(endpoint: &EndpointRef, lowering: &Lowering<'_>) -> Option<UpstreamMap
     });
     Some(UpstreamMap {
         endpoint: upstream(endpoint),
-        variable: variable(endpoint),
+        variable: map_variable(endpoint),
         paths: chosen.collect(),
     })
 }
 
 /// The variable of a [`UpstreamMap`]. No built-in variable of Nginx begins with `to_`.
-fn variable(endpoint: &EndpointRef) -> String {
+fn map_variable(endpoint: &EndpointRef) -> String {
     let endpoint = format!("to_{}_{}", endpoint.component, endpoint.endpoint);
     endpoint.replace('-', "_")
 }
@@ -603,7 +622,7 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
         .certificate_for(host)
         .expect("a checked name has a certificate");
     let folder = folder(certificate);
-    let [chain, key] = match acme::issued(nginx, &lowering.site)
+    let [chain, key] = match acme::issued_certificates(nginx, &lowering.site)
         .iter()
         .any(|set| set.value.name == certificate.name)
     {
@@ -613,36 +632,36 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
     let proxies = Proxies::of(nginx, lowering);
     let denied = lowering.denied_paths(&host.site());
     let routes = Routes::of(nginx, host);
-    let server = http.inner(
+    let server = http.nested_block(
         nginx,
-        &headers::of_host(nginx, host),
+        &headers::host_headers(nginx, host),
         &host.directives,
         &denied,
     );
     let directives = |route: &Route, guards: &[String], policy: &Policy| {
-        let mut generated = headers::of_route(host, route, guards, policy);
+        let mut generated = headers::route_statements(host, route, guards, policy);
         if route.is_grpc() {
-            generated.extend(headers::of_grpc(&proxies));
-            generated.extend(headers::untrusted(nginx, &proxies, "grpc"));
+            generated.extend(headers::grpc_headers(&proxies));
+            generated.extend(headers::strip_untrusted(nginx, &proxies, "grpc"));
         }
-        let generated = super::tokens::sent(generated, route, policy, lowering);
+        let generated = super::tokens::with_token_header(generated, route, policy, lowering);
         server
-            .inner(nginx, &generated, &route.directives, &denied)
+            .nested_block(nginx, &generated, &route.directives, &denied)
             .lines
     };
-    let bare = |route: &Route| bare_path::of(host, route).map(str::to_owned);
+    let bare = |route: &Route| bare_path::for_route(host, route).map(str::to_owned);
     let location = |route: &Route, paths, directives| Location {
         paths,
         directives,
         bare: bare(route),
         restored: Vec::from_iter(bare(route)),
         refused: String::new(),
-        upstream: match choice(&route.to, lowering) {
+        upstream: match upstream_map(&route.to, lowering) {
             _ if route.assets => asset_upstream(&route.to),
             Some(choice) => format!("${}", choice.variable),
             None => upstream(&route.to),
         },
-        timeout: time(nginx.idle_timeout(route).value),
+        timeout: format_duration(nginx.idle_timeout(route).value),
         streaming: route.streaming,
         unbuffered: route.unbuffered,
         grpc: route.is_grpc(),
@@ -655,16 +674,16 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
             return vec![location(route, route.path.to_string(), lines)];
         };
         let matched = host.prefix_routes().filter(|other| {
-            let mut beginnings = pattern.beginnings.iter();
-            beginnings.any(|prefix| other.path.as_str().starts_with(prefix))
+            let mut prefixes = pattern.prefixes.iter();
+            prefixes.any(|prefix| other.path.as_str().starts_with(prefix))
         });
         let restored = Vec::from_iter(matched.filter_map(&bare));
-        let blocks = patterns::blocks(nginx, &routes, route, pattern, |overlap| {
+        let blocks = patterns::location_blocks(nginx, &routes, route, pattern, |overlap| {
             directives(route, &overlap.guards, &overlap.policy)
         });
         let each = blocks.into_iter().map(|(paths, lines)| Location {
             restored: restored.clone(),
-            refused: ambiguous_paths::double_slash(),
+            refused: ambiguous_paths::double_slash_pattern(),
             ..location(route, paths, lines)
         });
         each.collect()
@@ -679,14 +698,14 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
         });
     Host {
         denied: DeniedPath::patterns(&denied),
-        misspelled: path_variants::refusals(&routes, &denied),
+        misspelled: path_variants::rejected_requests(&routes, &denied),
         has_unrouted_paths: host.redirect.is_none() && !location::has_root(host),
         login: host
             .login
             .as_ref()
             .map_or_default(|set| set.value.to_string()),
         maintenance_headers: server
-            .inner(nginx, &headers::of_maintenance_page(), &[], &[])
+            .nested_block(nginx, &headers::maintenance_headers(), &[], &[])
             .lines,
         maintenance: host
             .maintenance
@@ -707,7 +726,7 @@ fn virtual_host(nginx: &Nginx, host: &VirtualHost, http: &Block, lowering: &Lowe
 }
 
 /// A size in the format of Nginx: whole mebibytes, or bytes.
-fn size(size: Size) -> String {
+fn format_size(size: Size) -> String {
     const MIB: u64 = 1 << 20;
     if size.bytes().is_multiple_of(MIB) {
         format!("{}m", size.bytes() / MIB)

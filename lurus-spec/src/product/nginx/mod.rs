@@ -45,7 +45,7 @@ use crate::model::{Certificate, Described, Meta, Refused, Setting};
 use crate::plan::{
     ClientAccess, Details, DriftCheck, Ingress, PlatformService, Procedure, Workload,
 };
-use crate::product::common::http::balancer::{self, HEALTHY};
+use crate::product::common::http::balancer::{self, HEALTH_PATH};
 use crate::product::common::http::edge::AccessOptions;
 use crate::product::common::probe;
 use crate::report::Origin;
@@ -345,7 +345,7 @@ impl Nginx {
             hosts.filter_map(|host| Some((host.name.clone(), host.redirect.clone()?.value)));
         EdgeOptions {
             access: self.access_options().access(),
-            sticky: balancer::sticky(self.routes()),
+            sticky: balancer::sticky_endpoints(self.routes()),
             redirects: redirects.collect(),
         }
     }
@@ -387,7 +387,7 @@ impl Nginx {
         let hosts = self.virtual_hosts.iter().map(|host| &host.value);
         let matching = hosts.filter(|host| {
             let is_below = || name.as_str().ends_with(&format!(".{}", host.name));
-            host.name == *name || (host.below && is_below())
+            host.name == *name || (host.includes_subdomains && is_below())
         });
         matching.max_by_key(|host| host.name.as_str().len())
     }
@@ -423,18 +423,18 @@ impl Nginx {
                 .map(|set| &set.value)
                 .filter(has_all)
         };
-        let names_it = |certificate: &&Certificate| {
+        let has_exact_name = |certificate: &&Certificate| {
             let mut names = certificate.names.iter();
             names.any(|covered| covered.value.as_str() == name.as_str())
         };
         certificates()
-            .find(names_it)
+            .find(has_exact_name)
             .or_else(|| certificates().find(|certificate| certificate.is_for(name)))
     }
 
     /// The domain names for a platform that serves them itself, without Nginx. Names without a certificate are left out: a
     /// rule reports them.
-    fn served(&self) -> Vec<ServedName> {
+    fn served_names(&self) -> Vec<ServedName> {
         let hosts = self.virtual_hosts.iter();
         hosts
             .filter_map(|host| {
@@ -452,7 +452,7 @@ impl Nginx {
 
     /// The largest request body that Nginx accepts, and where that was set, or the origin of the component. Zero means no
     /// limit.
-    pub(in crate::product) fn largest_body(&self) -> (Size, Origin) {
+    pub(in crate::product) fn max_body_size(&self) -> (Size, Origin) {
         self.max_body_or_default().into_parts()
     }
 
@@ -477,7 +477,7 @@ impl Component for Nginx {
         ]
         .map(|(name, port)| (name.into(), port.value, port.origin));
         let instances = Group {
-            ready: Some(probe(STATUS, HEALTHY)),
+            readiness: Some(probe(STATUS, HEALTH_PATH)),
             ..Group::new(
                 name.clone(),
                 place(meta, site, self.instance_memory(), &ports),
@@ -502,7 +502,7 @@ impl Component for Nginx {
                 group: name.clone(),
                 http: self.http_port_or_default().value,
                 https: self.https_port_or_default().value,
-                names: self.served(),
+                names: self.served_names(),
                 tries: self.tries_or_default().value,
                 drain: self.drain_or_default().value,
                 hsts: self.hsts.as_ref().map(|set| set.value),
@@ -514,10 +514,10 @@ impl Component for Nginx {
                 STATUS,
                 Reach::Each,
             )],
-            edge_below: {
+            wildcard_names: {
                 let hosts = self.virtual_hosts.iter().map(|host| &host.value);
                 hosts
-                    .filter(|host| host.below)
+                    .filter(|host| host.includes_subdomains)
                     .map(|host| host.name.clone())
                     .collect()
             },
@@ -555,7 +555,7 @@ impl Component for Nginx {
 
     fn changed_defaults(&self, _cluster: &Cluster) -> Vec<ChangedDefault> {
         let of_guards = routes::changed_default(self).into_iter();
-        of_guards.chain([sizes::BUFFERS]).collect()
+        of_guards.chain([sizes::BUFFER_DEFAULT_CHANGE]).collect()
     }
 
     fn differs_in_development(&self) -> bool {
@@ -574,7 +574,7 @@ impl Component for Nginx {
         Http {
             sites: hosts.map(|host| host.value.site()).collect(),
             compresses: self.compress.is_some(),
-            acme: acme::orders(self),
+            acme: acme::delegated_certificates(self),
             ..Http::default()
         }
     }
@@ -596,8 +596,8 @@ impl Component for Nginx {
         operations::operations(self, lowering)
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
-        draining::comparisons(self, lowering)
+    fn drift_checks(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+        draining::drift_checks(self, lowering)
     }
 
     fn client_access(&self, lowering: &Lowering<'_>) -> Vec<ClientAccess> {

@@ -28,7 +28,7 @@ pub(super) fn rules(job: &Name, is_probed: bool) -> RuleGroup {
     ]);
     if is_probed {
         let action = "Users get an error or no answer. `cargo xtask status` names the instances that are not ready.";
-        let alert = crate::product::common::probes::failing("EdgeRequestsFail", action);
+        let alert = crate::product::common::probes::probe_failure_alert("EdgeRequestsFail", action);
         group = group
             .procedures(&[("EdgeRequestsFail", "bad-gateway")])
             .alert(alert);

@@ -14,7 +14,7 @@ pub(super) fn operations(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Procedur
     let Some(first) = instances.first() else {
         return Vec::new();
     };
-    let floating = lowering.floating(group);
+    let floating = lowering.floating_addresses(group);
     let fronts = Vec::from_iter(dns::addresses(nginx, lowering).into_iter().map(bracketed));
     let hosts = nginx.virtual_hosts.iter().map(|host| &host.value);
     let requests = hosts.clone().flat_map(|host| {
@@ -23,7 +23,7 @@ pub(super) fn operations(nginx: &Nginx, lowering: &Lowering<'_>) -> Vec<Procedur
         let fronts = fronts.iter();
         fronts.map(move |front| json!({"name": host.name, "path": path, "front": front}))
     });
-    let issued = acme::issued(nginx, &lowering.site);
+    let issued = acme::issued_certificates(nginx, &lowering.site);
     let certificates = nginx.all_certificates().map(|set| &set.value.name);
     let provided = certificates.filter(|name| issued.iter().all(|set| set.value.name != **name));
     let data = json!({

@@ -8,15 +8,15 @@ use std::collections::BTreeSet;
 
 use super::location::Location;
 use super::parsed::statements;
-use super::policy::{as_fact, restricts};
-use super::routes::{GUARDS, GuardedRoute, Overlap, Routes, overlaps};
+use super::policy::{as_fact, may_restrict};
+use super::routes::{GUARD_DIRECTIVES, GuardedRoute, Overlap, Routes, overlaps};
 use super::{Nginx, Route, VirtualHost};
 use crate::component::{Check, PathPattern, Rule, View};
 use crate::product::common::http::nginx_syntax::Statement;
 use crate::report::{Diagnostic, Report};
 
 /// What follows the word `location` for each block of a route, with the statements of that block. `lines` gives those of an overlap.
-pub(super) fn blocks(
+pub(super) fn location_blocks(
     nginx: &Nginx,
     routes: &Routes<'_>,
     route: &Route,
@@ -29,16 +29,17 @@ pub(super) fn blocks(
         all = vec![("", all.swap_remove(0).1)];
     }
     // Another service may answer anything with 200, which would let everybody in.
-    let asked = subrequests(nginx, routes.host).into_iter();
-    let asked = asked.filter(|path| pattern.overlaps(path));
-    let except =
-        String::from_iter(asked.map(|path| format!("(?!{}$)", regex_syntax::escape(path))));
+    let subrequest_paths = subrequests(nginx, routes.host).into_iter();
+    let subrequest_paths = subrequest_paths.filter(|path| pattern.overlaps(path));
+    let except = String::from_iter(
+        subrequest_paths.map(|path| format!("(?!{}$)", regex_syntax::escape(path))),
+    );
     let mut blocks = Vec::new();
     for (at, (prefix, lines)) in all.iter().enumerate() {
-        let around = all[at + 1..]
+        let enclosing = all[at + 1..]
             .iter()
             .find(|(other, _)| prefix.starts_with(other));
-        if around.is_some_and(|(_, same)| same == lines) {
+        if enclosing.is_some_and(|(_, same)| same == lines) {
             continue;
         }
         let below = match prefix.len() {
@@ -71,14 +72,14 @@ fn custom_statements<'a>(
 
 /// The paths that `auth_request` asks.
 fn subrequests<'a>(nginx: &'a Nginx, host: &'a VirtualHost) -> BTreeSet<&'a str> {
-    let asking = custom_statements(nginx, host).filter(|one| one.name() == "auth_request");
-    asking
+    let auth_requests = custom_statements(nginx, host).filter(|one| one.name() == "auth_request");
+    auth_requests
         .map(|one| one.word(1))
         .filter(|path| *path != "off")
         .collect()
 }
 
-pub(super) const GUARDED: Rule = Rule {
+pub(super) const PATTERN_GUARDS: Rule = Rule {
     code: "L1286",
     ensures: "Ensure a route by regular expression has the guards of the paths that it takes, and none of its own.",
     explain: r#"A regular expression chooses the service, and the prefixes decide who gets in. Each request keeps the password, the allow list and the
@@ -95,18 +96,18 @@ For the same reason, its `.public()` lifts no guard. It only keeps open what a `
 Other restrictions, such as `limit_except`, are not inherited: repeat them on the route. A `location` of your own that restricts clients needs
 `^~`, so that it wins over the expression. Lurus compares only the literal beginnings of an expression with these paths."#,
     source: "ngx_http_core_module: location; seen with nginx 1.30",
-    check: Check::Described(guarded),
+    check: Check::Described(check_pattern_guards),
 };
 
-fn guarded(view: &View<'_>, report: &mut Report) {
+fn check_pattern_guards(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
         let hosts = nginx.virtual_hosts.iter().map(|set| &set.value);
         for host in hosts.filter(|host| host.refused.is_empty()) {
             let routes = std::cell::LazyCell::new(|| Routes::of(nginx, host));
             for route in host.routes.iter().filter(|route| !route.is_prefix()) {
                 let overlaps = overlaps(&routes, route);
-                report.extend(restrictions(&routes, route, &overlaps));
-                report.extend(futile_opening(route, &overlaps));
+                report.extend(restriction_finding(&routes, route, &overlaps));
+                report.extend(ineffective_public_finding(route, &overlaps));
                 report.extend(bypassed_location(nginx, &routes, route));
             }
         }
@@ -115,28 +116,29 @@ fn guarded(view: &View<'_>, report: &mut Report) {
 
 /// The restrictions of a route that are no guards. A nested `location` has a rule of its own.
 fn conditions(route: &Route) -> BTreeSet<String> {
-    let own = statements(&route.directives).into_iter();
-    let own = own.filter(|one| restricts(one) && one.name() != "location");
-    own.map(|one| as_fact(&one)).collect()
+    let route_statements = statements(&route.directives).into_iter();
+    let route_statements =
+        route_statements.filter(|one| may_restrict(one) && one.name() != "location");
+    route_statements.map(|one| as_fact(&one)).collect()
 }
 
 /// The finding for a route that restricts clients more than the routes by prefix, or less.
-fn restrictions(
+fn restriction_finding(
     routes: &Routes<'_>,
     route: &Route,
     overlaps: &[Overlap<'_, '_>],
 ) -> Option<Diagnostic> {
     let route_conditions = conditions(route);
     let mut expected = BTreeSet::new();
-    for from in overlaps.iter().filter_map(|one| one.from) {
+    for from in overlaps.iter().filter_map(|one| one.prefix_route) {
         let is_opened = route.public || route.to == from.route.to;
-        let around =
+        let enclosing =
             |it: &&GuardedRoute<'_>| it.parent.filter(|_| !is_opened).map(|at| &routes.all[at]);
-        for shorter in std::iter::successors(Some(from), around) {
+        for shorter in std::iter::successors(Some(from), enclosing) {
             let other_conditions = conditions(shorter.route);
             if let Some(missing) = other_conditions.difference(&route_conditions).next() {
                 let path = &shorter.route.path;
-                let finding = GUARDED
+                let finding = PATTERN_GUARDS
                     .error(format!(
                         "a regular expression gets past a restriction of {path}"
                     ))
@@ -155,7 +157,7 @@ fn restrictions(
     let has_guard = route.login.is_some()
         || statements(&route.directives)
             .iter()
-            .any(|one| GUARDS.contains(&one.name()))
+            .any(|one| GUARD_DIRECTIVES.contains(&one.name()))
         || !route_conditions.is_subset(&expected);
     has_guard.then(|| {
         let prefix = match route.path.as_str() {
@@ -164,7 +166,7 @@ fn restrictions(
             }
             path => format!("`Route::new({path:?}, …)`, or to a longer prefix"),
         };
-        GUARDED
+        PATTERN_GUARDS
             .error("a route by regular expression cannot have access rules of its own")
             .primary(
                 route.origin.clone(),
@@ -176,12 +178,12 @@ fn restrictions(
     })
 }
 
-fn futile_opening(route: &Route, overlaps: &[Overlap<'_, '_>]) -> Option<Diagnostic> {
+fn ineffective_public_finding(route: &Route, overlaps: &[Overlap<'_, '_>]) -> Option<Diagnostic> {
     let is_closed = |one: &Overlap<'_, '_>| {
-        one.policy.has_login_or_list() && one.from.is_none_or(|from| !from.route.public)
+        one.policy.has_login_or_list() && one.prefix_route.is_none_or(|from| !from.route.public)
     };
     (route.public && overlaps.iter().all(is_closed)).then(|| {
-        GUARDED
+        PATTERN_GUARDS
             .error("a regular expression cannot open guarded paths")
             .primary(
                 route.origin.clone(),
@@ -196,25 +198,25 @@ fn bypassed_location(nginx: &Nginx, routes: &Routes<'_>, route: &Route) -> Optio
     let pattern = route.pattern.as_ref()?;
     let outermost = statements(&routes.host.directives);
     let path = custom_statements(nginx, routes.host).find_map(|statement| {
-        let location = Location::any(&statement)?;
+        let location = Location::parse(&statement)?;
         let is_outermost = outermost
             .iter()
             .any(|one| std::ptr::eq(one.text, statement.text));
         let loses = location.modifier.is_empty() || location.modifier == "^~" && !is_outermost;
-        let is_closed = restricts(&statement) || statement.children().iter().any(restricts);
+        let is_closed = may_restrict(&statement) || statement.children().iter().any(may_restrict);
         // A longer route has taken these requests from the `location` already.
         let is_routed = |beginning: &str| {
             let mut paths = routes.all.iter().map(|one| one.route.path.as_str());
             is_outermost
                 && paths.any(|path| beginning.starts_with(path) && path.len() > location.path.len())
         };
-        let may_take = pattern.beginnings.iter().any(|prefix| {
+        let may_take = pattern.prefixes.iter().any(|prefix| {
             location.path.starts_with(prefix)
                 || prefix.starts_with(location.path) && !is_routed(prefix)
         });
         (loses && is_closed && may_take).then_some(location.path)
     })?;
-    let finding = GUARDED
+    let finding = PATTERN_GUARDS
         .error(format!("a regular expression gets past `location {path}`"))
         .primary(
             route.origin.clone(),

@@ -6,18 +6,18 @@ use std::collections::BTreeSet;
 
 use super::parsed::statements;
 use super::{LoginName, Nginx, Route, VirtualHost};
-use crate::guarantees::{Addresses, Clients};
+use crate::guarantees::{AddressRange, Clients};
 use crate::model::Setting;
 use crate::product::common::http::nginx_syntax::Statement;
 
 /// Where `nginx.sh` writes a password file for each user of `.basic_auth(…)`.
-pub(super) const USERS: &str = "/tmp/users/";
+pub(super) const PASSWORD_DIR: &str = "/tmp/users/";
 
 /// The access rules that apply in a block.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Policy {
     /// Whether each entry allows, and whom. The first one that matches a client decides.
-    pub(super) list: Vec<(bool, Addresses)>,
+    pub(super) access_list: Vec<(bool, AddressRange)>,
     pub(super) requires_password: bool,
     pub(super) password_file: Option<String>,
     pub(super) auth_request: Option<String>,
@@ -28,27 +28,29 @@ pub(super) struct Policy {
 
 impl Policy {
     pub(super) fn of_edge(nginx: &Nginx) -> Self {
-        Self::default().inner(None, &statements(&nginx.directives))
+        Self::default().nested_block(None, &statements(&nginx.directives))
     }
 
     pub(super) fn of_site(nginx: &Nginx, host: &VirtualHost) -> Self {
-        Self::of_edge(nginx).inner(host.login.as_ref(), &statements(&host.directives))
+        Self::of_edge(nginx).nested_block(host.login.as_ref(), &statements(&host.directives))
     }
 
     pub(super) fn of_route(&self, route: &Route, inherited: &[String]) -> Self {
         let own = statements(&route.directives);
-        let mut policy = self.after(inherited).inner(route.login.as_ref(), &own);
-        let conditions = own.iter().filter(|statement| restricts(statement));
+        let mut policy = self
+            .with_generated(inherited)
+            .nested_block(route.login.as_ref(), &own);
+        let conditions = own.iter().filter(|statement| may_restrict(statement));
         policy.conditions = conditions.map(as_fact).collect();
         policy
     }
 
-    pub(super) fn after(&self, generated: &[String]) -> Self {
-        self.inner(None, &Statement::parse(&generated.concat()))
+    pub(super) fn with_generated(&self, generated: &[String]) -> Self {
+        self.nested_block(None, &Statement::parse(&generated.concat()))
     }
 
     /// A block inside this one. It inherits each rule that it does not have, and the list only as a whole.
-    pub(super) fn inner(
+    pub(super) fn nested_block(
         &self,
         login: Option<&Setting<LoginName>>,
         statements: &[Statement<'_>],
@@ -56,11 +58,11 @@ impl Policy {
         let mut inner = self.clone();
         if let Some(user) = login {
             inner.requires_password = true;
-            inner.password_file = Some(format!("{USERS}{}", user.value));
+            inner.password_file = Some(format!("{PASSWORD_DIR}{}", user.value));
         }
-        let list = list(statements);
+        let list = access_entries(statements);
         if !list.is_empty() {
-            inner.list = list;
+            inner.access_list = list;
         }
         for statement in statements {
             match statement.words[..] {
@@ -75,17 +77,19 @@ impl Policy {
     }
 
     /// The file of the password for which it asks. Without a file, Nginx asks for none.
-    pub(super) fn password(&self) -> Option<&str> {
+    pub(super) fn required_password_file(&self) -> Option<&str> {
         let file = self.password_file.as_deref();
         file.filter(|_| self.requires_password)
     }
 
     /// The password and the subrequest.
     pub(super) fn logins(&self) -> Vec<String> {
-        let password = self.password().map(|file| match file.strip_prefix(USERS) {
-            Some(user) => format!("the password of {user}"),
-            None => format!("a password in {file}"),
-        });
+        let password =
+            self.required_password_file()
+                .map(|file| match file.strip_prefix(PASSWORD_DIR) {
+                    Some(user) => format!("the password of {user}"),
+                    None => format!("a password in {file}"),
+                });
         let subrequest = self
             .auth_request
             .as_ref()
@@ -94,21 +98,21 @@ impl Policy {
     }
 
     /// Whom it admits.
-    pub(super) fn clients(&self) -> Vec<Clients> {
+    pub(super) fn admitted_clients(&self) -> Vec<Clients> {
         let logins = self.logins();
         let is_any = self.satisfies_any && !logins.is_empty();
-        let clients = |from, but, logins: &[String]| Clients {
-            from,
-            but,
-            with: self.conditions.iter().chain(logins).cloned().collect(),
+        let clients = |from, excluded, logins: &[String]| Clients {
+            sources: from,
+            excluded,
+            conditions: self.conditions.iter().chain(logins).cloned().collect(),
         };
         // A client that no entry matches passes the list, but that does not stand in for a login.
-        let others = (!is_any).then_some((true, Addresses::ANYONE));
-        let (mut all, mut denied) = (Vec::<Clients>::new(), Vec::<Addresses>::new());
-        for (allows, from) in self.list.iter().copied().chain(others) {
-            let but = denied.iter().copied().filter(|other| other.overlaps(from));
-            let more = clients(from, but.collect(), if is_any { &[] } else { &logins });
-            if !more.are_among(&all) {
+        let others = (!is_any).then_some((true, AddressRange::ANYONE));
+        let (mut all, mut denied) = (Vec::<Clients>::new(), Vec::<AddressRange>::new());
+        for (allows, from) in self.access_list.iter().copied().chain(others) {
+            let excluded = denied.iter().copied().filter(|other| other.overlaps(from));
+            let more = clients(from, excluded.collect(), if is_any { &[] } else { &logins });
+            if !more.is_subset_of(&all) {
                 match allows {
                     true => all.push(more),
                     false => denied.push(from),
@@ -119,38 +123,39 @@ impl Policy {
             all.extend(
                 logins
                     .chunks(1)
-                    .map(|one| clients(Addresses::ANYONE, Vec::new(), one)),
+                    .map(|one| clients(AddressRange::ANYONE, Vec::new(), one)),
             );
         }
         all
     }
 
     pub(super) fn has_login_or_list(&self) -> bool {
-        let is_anybody =
-            |clients: &Clients| clients.from.is_unlimited() && clients.with == self.conditions;
-        !self.clients().iter().any(is_anybody)
+        let is_anybody = |clients: &Clients| {
+            clients.sources.is_unlimited() && clients.conditions == self.conditions
+        };
+        !self.admitted_clients().iter().any(is_anybody)
     }
 
     /// Whether it admits everybody that another one admits.
     pub(super) fn admits_all_of(&self, other: &Self) -> bool {
         self == other || {
-            let own = self.clients();
+            let own = self.admitted_clients();
             other
-                .clients()
+                .admitted_clients()
                 .iter()
-                .all(|clients| clients.are_among(&own))
+                .all(|clients| clients.is_subset_of(&own))
         }
     }
 }
 
 /// The entries of a block's own list.
-pub(super) fn list(block: &[Statement<'_>]) -> Vec<(bool, Addresses)> {
+pub(super) fn access_entries(block: &[Statement<'_>]) -> Vec<(bool, AddressRange)> {
     let entries = block
         .iter()
         .filter_map(|statement| match statement.words[..] {
-            [verb @ ("allow" | "deny"), "all"] => Some((verb == "allow", Addresses::ANYONE)),
+            [verb @ ("allow" | "deny"), "all"] => Some((verb == "allow", AddressRange::ANYONE)),
             [verb @ ("allow" | "deny"), network] => {
-                Some((verb == "allow", Addresses::parse(network)?))
+                Some((verb == "allow", AddressRange::parse(network)?))
             }
             _ => None,
         });
@@ -158,13 +163,13 @@ pub(super) fn list(block: &[Statement<'_>]) -> Vec<(bool, Addresses)> {
 }
 
 /// Whether a list refuses the clients that it does not name.
-pub(super) fn is_closed(list: &[(bool, Addresses)]) -> bool {
-    let last = list.iter().find(|(_, from)| *from == Addresses::ANYONE);
+pub(super) fn denies_by_default(list: &[(bool, AddressRange)]) -> bool {
+    let last = list.iter().find(|(_, from)| *from == AddressRange::ANYONE);
     last.is_some_and(|(allows, _)| !allows)
 }
 
 /// Whether a statement that a [`Policy`] has no field for may refuse requests.
-pub(super) fn restricts(statement: &Statement<'_>) -> bool {
+pub(super) fn may_restrict(statement: &Statement<'_>) -> bool {
     let is_evaluated = statement.block.is_none() && statement.name() != "return";
     match statement.name() {
         "internal" | "ssl_verify_client" => statement.word(1) != "off",
@@ -187,7 +192,7 @@ pub(super) fn as_fact(statement: &Statement<'_>) -> String {
 pub(in crate::product) struct RouteAccess {
     pub(super) policy: Policy,
     /// For a regular expression, the route by prefix whose requests this is about. Empty if they have none.
-    pub(in crate::product) taken_from: String,
+    pub(in crate::product) prefix_route: String,
     /// Whether it has just the rules of its virtual host.
     pub(in crate::product) is_site_wide: bool,
     /// Whether the route itself says who gets in.
@@ -196,10 +201,10 @@ pub(in crate::product) struct RouteAccess {
 
 impl RouteAccess {
     /// A route of a proxy that has no guards.
-    pub(in crate::product) fn open(is_public: bool) -> Self {
+    pub(in crate::product) fn unguarded(is_public: bool) -> Self {
         Self {
             policy: Policy::default(),
-            taken_from: String::new(),
+            prefix_route: String::new(),
             is_site_wide: true,
             is_explicit: is_public,
         }

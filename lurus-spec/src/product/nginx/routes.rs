@@ -8,7 +8,7 @@ use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::guards::{self, Guards};
 use crate::product::nginx::location::Location;
 use crate::product::nginx::parsed::statements;
-use crate::product::nginx::policy::{Policy, RouteAccess, is_closed, list};
+use crate::product::nginx::policy::{Policy, RouteAccess, access_entries, denies_by_default};
 use crate::product::nginx::{Nginx, Route, VirtualHost, bare_path, headers};
 
 /// A route with its rules.
@@ -48,14 +48,15 @@ impl<'a> Routes<'a> {
             let inherited = parent.map(|at| all[at].inherited.clone());
             let inherited = inherited.unwrap_or_default();
             let generated = match route.public {
-                true => guards::lifted(&site, route),
+                true => guards::guard_removal_statements(&site, route),
                 false => inherited.for_route(host, route),
             };
             let policy = site.of_route(route, &generated);
-            let is_in_closed_list = inherited.has_closed_list || is_closed(&site.list);
+            let is_in_closed_list =
+                inherited.has_closed_list || denies_by_default(&site.access_list);
             all.push(GuardedRoute {
                 route,
-                inherited: inherited.with(route, &policy, is_in_closed_list),
+                inherited: inherited.with_route(route, &policy, is_in_closed_list),
                 policy,
                 is_in_closed_list,
                 generated,
@@ -79,11 +80,15 @@ impl<'a> Routes<'a> {
     }
 
     /// The guards that a route hands down to another, and the rules that follow from them.
-    pub(super) fn below(&self, shorter: &GuardedRoute<'_>, route: &Route) -> (Vec<String>, Policy) {
+    pub(super) fn inherited_guards(
+        &self,
+        shorter: &GuardedRoute<'_>,
+        route: &Route,
+    ) -> (Vec<String>, Policy) {
         let guards = shorter.inherited.for_route(self.host, route);
         let policy = Policy {
             conditions: shorter.policy.conditions.clone(),
-            ..self.site.after(&guards)
+            ..self.site.with_generated(&guards)
         };
         (guards, policy)
     }
@@ -95,24 +100,26 @@ impl<'a> Routes<'a> {
 
     /// Whether a route admits fewer clients because of what it inherits from a shorter one.
     pub(super) fn is_closed_by_inheritance(&self, one: &GuardedRoute<'a>) -> bool {
-        let alone = self.site.of_route(one.route, &[]);
-        !one.route.public && !one.policy.admits_all_of(&alone)
+        let without_inheritance = self.site.of_route(one.route, &[]);
+        !one.route.public && !one.policy.admits_all_of(&without_inheritance)
     }
 
     /// In the order of the description. A regular expression has one for each route whose requests it may take.
     pub(super) fn access(&self) -> Vec<Vec<RouteAccess>> {
         let is_explicit = |route: &Route| {
-            let own = statements(&route.directives);
+            let route_statements = statements(&route.directives);
             let names = ["auth_basic", "auth_request"];
             route.public
                 || route.login.is_some()
-                || is_closed(&list(&own))
-                || own.iter().any(|one| names.contains(&one.name()))
+                || denies_by_default(&access_entries(&route_statements))
+                || route_statements
+                    .iter()
+                    .any(|one| names.contains(&one.name()))
         };
         let access = |policy: Policy, taken_from: &str, is_explicit| RouteAccess {
             is_site_wide: policy == self.site,
             is_explicit,
-            taken_from: taken_from.to_owned(),
+            prefix_route: taken_from.to_owned(),
             policy,
         };
         let each = self.host.routes.iter().map(|route| {
@@ -126,7 +133,7 @@ impl<'a> Routes<'a> {
             let overlaps = overlaps(self, route).into_iter();
             let each = overlaps.map(|one| {
                 let is_explicit =
-                    route.public || one.from.is_some_and(|from| is_explicit(from.route));
+                    route.public || one.prefix_route.is_some_and(|from| is_explicit(from.route));
                 let prefix = one.prefix();
                 access(one.policy, prefix, is_explicit)
             });
@@ -136,7 +143,7 @@ impl<'a> Routes<'a> {
     }
 
     fn patterns(&self, route: &Route) -> Vec<String> {
-        let bare = bare_path::of(self.host, route).map(str::to_owned);
+        let bare = bare_path::for_route(self.host, route).map(str::to_owned);
         bare.into_iter()
             .chain([format!("{}*", route.path)])
             .collect()
@@ -159,22 +166,22 @@ impl<'a> Routes<'a> {
                     .iter()
                     .take_while(|other| is_below(other.route, one.route)),
             );
-            let theirs = Vec::from_iter(below.iter().map(|other| other.policy.clients()));
-            for clients in one.policy.clients() {
+            let theirs = Vec::from_iter(below.iter().map(|other| other.policy.admitted_clients()));
+            for clients in one.policy.admitted_clients() {
                 let mut stricter: Vec<&Route> = Vec::new();
                 for (other, admitted) in below.iter().zip(&theirs) {
                     if !stricter
                         .last()
                         .is_some_and(|last| is_below(other.route, last))
-                        && !clients.are_among(admitted)
+                        && !clients.is_subset_of(admitted)
                     {
                         stricter.push(other.route);
                     }
                 }
                 all.push(Admission {
                     clients,
-                    to: self.patterns(one.route),
-                    except: stricter
+                    paths: self.patterns(one.route),
+                    excluded_paths: stricter
                         .into_iter()
                         .flat_map(|route| self.patterns(route))
                         .collect(),
@@ -194,40 +201,49 @@ impl<'a> Routes<'a> {
     /// Who may request the paths that only a regular expression has a route for. It stands for all paths with its beginning.
     fn outside_prefixes(&self, route: &Route) -> Vec<Admission> {
         let overlaps = overlaps(self, route);
-        if overlaps.iter().all(|one| one.from.is_some()) {
+        if overlaps.iter().all(|one| one.prefix_route.is_some()) {
             return Vec::new();
         }
         let routed = self.all.iter().filter(|one| {
             one.parent.is_none() && one.route.path.as_str().starts_with(route.path.as_str())
         });
         let except = Vec::from_iter(routed.flat_map(|one| self.patterns(one.route)));
-        let each = self.site.clients().into_iter().map(|clients| Admission {
-            clients,
-            to: vec![format!("{}*", route.path)],
-            except: except.clone(),
-        });
+        let each = self
+            .site
+            .admitted_clients()
+            .into_iter()
+            .map(|clients| Admission {
+                clients,
+                paths: vec![format!("{}*", route.path)],
+                excluded_paths: except.clone(),
+            });
         each.collect()
     }
 
     /// The author's own locations that pass requests on. Their patterns are not evaluated, so each stands for itself.
     fn add_locations(outer: &Policy, block: &[Statement<'_>], all: &mut Vec<Admission>) {
         for statement in block {
-            let Some(location) = Location::of(statement) else {
+            let Some(location) = Location::parse_public(statement) else {
                 continue;
             };
             let children = statement.children();
-            let policy = outer.inner(None, &children);
+            let policy = outer.nested_block(None, &children);
             if children.iter().any(|child| child.name().ends_with("_pass")) {
                 let name = format!(
                     "location({}{})",
                     location.modifier,
                     location.path.replace(' ', "_")
                 );
-                all.extend(policy.clients().into_iter().map(|clients| Admission {
-                    clients,
-                    to: vec![name.clone()],
-                    except: Vec::new(),
-                }));
+                all.extend(
+                    policy
+                        .admitted_clients()
+                        .into_iter()
+                        .map(|clients| Admission {
+                            clients,
+                            paths: vec![name.clone()],
+                            excluded_paths: Vec::new(),
+                        }),
+                );
             }
             Self::add_locations(&policy, &children, all);
         }
@@ -235,7 +251,7 @@ impl<'a> Routes<'a> {
 }
 
 /// The statements of a password, an allow list and `auth_request`.
-pub(super) const GUARDS: [&str; 6] = [
+pub(super) const GUARD_DIRECTIVES: [&str; 6] = [
     "allow",
     "auth_basic",
     "auth_basic_user_file",
@@ -247,7 +263,7 @@ pub(super) const GUARDS: [&str; 6] = [
 /// The requests that a regular expression may take from one route by prefix.
 pub(super) struct Overlap<'r, 'a> {
     /// `None` for the paths that have no such route.
-    pub(super) from: Option<&'r GuardedRoute<'a>>,
+    pub(super) prefix_route: Option<&'r GuardedRoute<'a>>,
     /// The statements by which they differ from their site.
     pub(super) guards: Vec<String>,
     pub(super) policy: Policy,
@@ -256,7 +272,8 @@ pub(super) struct Overlap<'r, 'a> {
 impl<'a> Overlap<'_, 'a> {
     /// Empty for the paths without a route.
     pub(super) fn prefix(&self) -> &'a str {
-        self.from.map_or("", |from| from.route.path.as_str())
+        self.prefix_route
+            .map_or("", |from| from.route.path.as_str())
     }
 }
 
@@ -264,7 +281,7 @@ impl<'a> Overlap<'_, 'a> {
 pub(super) fn overlaps<'r, 'a>(routes: &'r Routes<'a>, route: &Route) -> Vec<Overlap<'r, 'a>> {
     let paths = || routes.all.iter().map(|one| one.route.path.as_str());
     let mut found = BTreeSet::new();
-    for beginning in route.pattern.iter().flat_map(|it| &it.beginnings) {
+    for beginning in route.pattern.iter().flat_map(|it| &it.prefixes) {
         found.insert(paths().rposition(|path| beginning.starts_with(path)));
         let longer = paths()
             .enumerate()
@@ -274,11 +291,11 @@ pub(super) fn overlaps<'r, 'a>(routes: &'r Routes<'a>, route: &Route) -> Vec<Ove
     let each = found.into_iter().rev().map(|at| {
         let from = at.map(|at| &routes.all[at]);
         let (guards, policy) = match from {
-            Some(from) => inherited(routes, from, route),
+            Some(from) => inherited_statements(routes, from, route),
             None => (Vec::new(), routes.site.clone()),
         };
         Overlap {
-            from,
+            prefix_route: from,
             guards,
             policy,
         }
@@ -287,8 +304,12 @@ pub(super) fn overlaps<'r, 'a>(routes: &'r Routes<'a>, route: &Route) -> Vec<Ove
 }
 
 /// The guards and rate limits of a route by prefix. If that opens its paths, it does so for its own service only.
-fn inherited(routes: &Routes<'_>, from: &GuardedRoute<'_>, route: &Route) -> (Vec<String>, Policy) {
-    let (theirs, own) = (
+fn inherited_statements(
+    routes: &Routes<'_>,
+    from: &GuardedRoute<'_>,
+    route: &Route,
+) -> (Vec<String>, Policy) {
+    let (theirs, route_statements) = (
         statements(&from.route.directives),
         statements(&route.directives),
     );
@@ -297,17 +318,18 @@ fn inherited(routes: &Routes<'_>, from: &GuardedRoute<'_>, route: &Route) -> (Ve
         Vec::from_iter(wanted.map(|one| one.text.to_owned()))
     };
     let limits = texts(&|name| {
-        matches!(name, "limit_req" | "limit_conn") && own.iter().all(|one| one.name() != name)
+        matches!(name, "limit_req" | "limit_conn")
+            && route_statements.iter().all(|one| one.name() != name)
     });
-    let (handed_down, closed) = routes.below(from, route);
+    let (passed_guards, closed) = routes.inherited_guards(from, route);
     let is_stricter = from.policy.admits_all_of(&closed) && !closed.admits_all_of(&from.policy);
     if is_stricter && !route.public && route.to != from.route.to {
-        return ([handed_down, limits].concat(), closed);
+        return ([passed_guards, limits].concat(), closed);
     }
-    let login = headers::login(routes.host, from.route);
-    let written = texts(&|name| GUARDS.contains(&name));
+    let login = headers::basic_auth_statements(routes.host, from.route);
+    let guard_statements = texts(&|name| GUARD_DIRECTIVES.contains(&name));
     (
-        [from.generated.clone(), login, written, limits].concat(),
+        [from.generated.clone(), login, guard_statements, limits].concat(),
         from.policy.clone(),
     )
 }
@@ -328,7 +350,7 @@ pub(super) fn changed_default(nginx: &Nginx) -> Option<ChangedDefault> {
         since: "0.8.0",
         before: "open",
         after: "guarded",
-        keep: calls.join(", ").into(),
+        keep_call: calls.join(", ").into(),
         effect: "a route below a guarded one then inherits its guards, and refuses clients such as a webhook's sender",
         needs_consent: true,
     })

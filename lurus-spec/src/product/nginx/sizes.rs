@@ -11,23 +11,23 @@ use crate::product::common::sizing::MinHostSize;
 use crate::product::nginx::{Nginx, NginxDirective, Route};
 
 /// Each reload starts a new set of workers, beside those that still have streams. More than these rarely serve more, and multiply that memory.
-const USUAL_WORKERS: u32 = 4;
+const TYPICAL_WORKERS: u32 = 4;
 
 /// Memory for that many workers and their former sets, the buffers of a few thousand requests, and TLS sessions.
-const FOR_WORKERS: Size = Size::mib(256);
+const WORKER_MEMORY: Size = Size::mib(256);
 
 /// How many request bodies of the largest size have to fit into memory at a time.
-const BODIES: u64 = 4;
+const BUFFERED_BODY_COUNT: u64 = 4;
 
 /// In Alpine and Debian, every user may write there, and so also in a volume that is mounted there.
-pub(super) const ON_DISK: &str = "/var/tmp";
+pub(super) const DISK_BUFFER_DIR: &str = "/var/tmp";
 
-pub(super) const BUFFERS: ChangedDefault = ChangedDefault {
+pub(super) const BUFFER_DEFAULT_CHANGE: ChangedDefault = ChangedDefault {
     option: "buffer_on_disk",
     since: "0.8.0",
     before: "false",
     after: "true",
-    keep: Cow::Borrowed(".buffer_in_memory()"),
+    keep_call: Cow::Borrowed(".buffer_in_memory()"),
     effect: "slow uploads and downloads and the access log then use the host's disk",
     needs_consent: false,
 };
@@ -40,13 +40,13 @@ impl Nginx {
     pub(super) fn worker_count(&self, site: &Site<'_>) -> u32 {
         let cores = MinHostSize::of(&self.meta, site).map_or(1, |hosts| hosts.cores);
         let configured = self.workers.as_ref();
-        configured.map_or(cores.min(USUAL_WORKERS), |set| set.value)
+        configured.map_or(cores.min(TYPICAL_WORKERS), |set| set.value)
     }
 
     /// The folder for buffered bodies and the access log.
     pub(super) fn buffer_folder(&self) -> &'static str {
         if self.buffers_on_disk() {
-            ON_DISK
+            DISK_BUFFER_DIR
         } else {
             "/tmp"
         }
@@ -54,36 +54,43 @@ impl Nginx {
 
     fn memory_for_workers(&self) -> Size {
         let Some(workers) = &self.workers else {
-            return FOR_WORKERS;
+            return WORKER_MEMORY;
         };
         let connections = u64::from(workers.value) * u64::from(self.connections_or_default().value);
-        FOR_WORKERS.saturating_mul(connections.div_ceil(u64::from(USUAL_WORKERS) * 8192).max(1))
+        WORKER_MEMORY.saturating_mul(
+            connections
+                .div_ceil(u64::from(TYPICAL_WORKERS) * 8192)
+                .max(1),
+        )
     }
 
     /// Whether a route keeps whole request bodies in memory, however large they may be.
     pub(super) fn has_streaming_bodies(&self) -> bool {
-        let is_held = |route: &Route| route.streaming && !route.unbuffered && !route.is_grpc();
-        !self.buffers_on_disk() && self.routes().any(is_held)
+        let is_buffered = |route: &Route| route.streaming && !route.unbuffered && !route.is_grpc();
+        !self.buffers_on_disk() && self.routes().any(is_buffered)
     }
 
     /// The memory limit of an instance: its workers, and room for request bodies.
     pub(super) fn instance_memory(&self) -> Size {
-        let held = if self.has_streaming_bodies() {
-            BODIES
+        let buffered_bodies = if self.has_streaming_bodies() {
+            BUFFERED_BODY_COUNT
         } else {
             0
         };
-        let bodies = self.max_body_or_default().value.saturating_mul(held);
+        let bodies = self
+            .max_body_or_default()
+            .value
+            .saturating_mul(buffered_bodies);
         let memory = self
             .memory_for_workers()
-            .saturating_add(bodies.max(FOR_WORKERS));
+            .saturating_add(bodies.max(WORKER_MEMORY));
         self.meta.memory_or(memory)
     }
 
     /// How much of the memory limit buffered bodies may use. Without this separate bound, a few large ones could get the instance killed.
     pub(super) fn body_buffer_size(&self) -> Size {
         let (memory, workers) = (self.instance_memory(), self.memory_for_workers());
-        match memory.bytes() / 2 < workers.bytes() && workers == FOR_WORKERS {
+        match memory.bytes() / 2 < workers.bytes() && workers == WORKER_MEMORY {
             true => Size::of_bytes(memory.bytes() / 2),
             false => memory.saturating_sub(workers).max(Size::mib(16)),
         }
@@ -92,7 +99,8 @@ impl Nginx {
     /// Whether ordinary routes receive a whole request before they pass it on. In too little memory, large uploads would fail instead.
     pub(super) fn buffers_requests(&self) -> bool {
         let largest = self.max_body_or_default().value;
-        let fits = largest.bytes() > 0 && largest.saturating_mul(BODIES) <= self.body_buffer_size();
+        let fits = largest.bytes() > 0
+            && largest.saturating_mul(BUFFERED_BODY_COUNT) <= self.body_buffer_size();
         self.buffers_on_disk() || fits
     }
 
@@ -101,10 +109,13 @@ impl Nginx {
         let limit = |directives: &[Setting<NginxDirective>]| {
             directives.iter().find_map(|set| {
                 let all = Statement::parse(set.value.as_str());
-                let own = all
+                let limit_directive = all
                     .iter()
                     .find(|one| one.name() == "client_max_body_size")?;
-                Some(Setting::new(parse_size(own.word(1))?, set.origin.clone()))
+                Some(Setting::new(
+                    parse_size(limit_directive.word(1))?,
+                    set.origin.clone(),
+                ))
             })
         };
         let of_hosts = self
@@ -130,9 +141,9 @@ impl Nginx {
         }
     }
 
-    pub(super) fn derived(&self, site: &Site<'_>) -> Vec<DerivedValue> {
+    pub(super) fn derived_values(&self, site: &Site<'_>) -> Vec<DerivedValue> {
         let workers = self.workers.is_none().then(|| {
-            let why = format!("the cores of the smallest host, and at most {USUAL_WORKERS} unless `.workers(…)` is written");
+            let why = format!("the cores of the smallest host, and at most {TYPICAL_WORKERS} unless `.workers(…)` is written");
             DerivedValue::new("worker_processes", self.worker_count(site), why, &[])
         });
         let memory = self.meta.memory.is_none().then(|| {

@@ -64,7 +64,7 @@ fn nginx() -> Nginx {
 }
 
 /// An edge that sends every request for this name to an endpoint.
-fn serving(name: &str, to: EndpointRef) -> Nginx {
+fn edge_serving(name: &str, to: EndpointRef) -> Nginx {
     nginx().serves(VirtualHost::new(name).route("/", to))
 }
 
@@ -106,13 +106,13 @@ fn names_below_another_have_its_routes_and_its_certificate() {
 fn full_cluster(api: &WebRef, gateway: &WebRef) -> Nginx {
     let models = Route::new("/v1/", gateway.http()).streaming();
     let host = VirtualHost::new("ai.lurus.cn").route("/", api.http());
-    serving("api.lurus.cn", api.http())
+    edge_serving("api.lurus.cn", api.http())
         .hsts("8760h")
         .serves(host.with(models.timeout("20m")))
 }
 
 /// What follows this beginning in each line that has it.
-fn after<'t>(text: &'t str, beginning: &str) -> Vec<&'t str> {
+fn values_after<'t>(text: &'t str, beginning: &str) -> Vec<&'t str> {
     let lines = text.lines().map(str::trim);
     lines
         .filter_map(|line| line.strip_prefix(beginning))
@@ -126,7 +126,10 @@ fn browsers_are_told_to_keep_to_https_for_each_name() {
         "hosts/node-1/config/nginx-1/nginx/nginx.conf",
     );
     let header = "add_header Strict-Transport-Security ";
-    assert_eq!(after(&conf, header), ["\"max-age=31536000\" always;"; 2]);
+    assert_eq!(
+        values_after(&conf, header),
+        ["\"max-age=31536000\" always;"; 2]
+    );
 }
 
 #[test]
@@ -141,7 +144,7 @@ fn servers_are_exactly_the_placed_members() {
     let expected: Vec<String> = (expected.iter().zip(members))
         .map(|((host, port), member)| format!(".0.1.{host}:{port} max_fails=0; # {member}"))
         .collect();
-    assert_eq!(after(&text, "server 10"), expected);
+    assert_eq!(values_after(&text, "server 10"), expected);
 }
 
 #[test]
@@ -161,10 +164,10 @@ fn only_prometheus_sees_statistics() {
     };
     let path = "hosts/node-2/config/nginx-2/nginx/nginx.conf";
     let read = |cluster: &Cluster| file(cluster, path);
-    assert_eq!(after(&read(&watched(false)), "allow "), [""; 0]);
+    assert_eq!(values_after(&read(&watched(false)), "allow "), [""; 0]);
     // Each instance has an exporter beside it.
     let hosts = ["10.0.0.11/32;", "10.0.0.12/32;", "10.0.0.13/32;"];
-    assert_eq!(after(&read(&watched(true)), "allow "), hosts);
+    assert_eq!(values_after(&read(&watched(true)), "allow "), hosts);
     let flow = Flow::new(
         &checked("nginx-exporter"),
         &checked("nginx"),
@@ -177,30 +180,30 @@ fn only_prometheus_sees_statistics() {
 #[test]
 fn an_exact_name_comes_before_a_star() {
     let cluster = edge(|api, _| {
-        serving("api.lurus.cn", api.http())
+        edge_serving("api.lurus.cn", api.http())
             .certificate(Certificate::new("api").covers("api.lurus.cn"))
             .serves(VirtualHost::new("ai.lurus.cn").route("/", api.http()))
     });
     let text = file(&cluster, "local/config/nginx-1/nginx/nginx.conf");
     let used = ["/etc/tls/api/tls.crt;", "/etc/tls/lurus-cn/tls.crt;"];
-    assert_eq!(after(&text, "ssl_certificate "), used);
+    assert_eq!(values_after(&text, "ssl_certificate "), used);
 }
 
 #[test]
 fn a_route_has_to_lead_to_something_that_is_placed() {
     let mut nowhere = cluster();
     let api = Web::new("api").reference();
-    nowhere.add(serving("api.lurus.cn", api.http()));
+    nowhere.add(edge_serving("api.lurus.cn", api.http()));
     assert_eq!(codes(&nowhere), ["error L0401"]);
     let mut unplaced = cluster();
     let api = unplaced.add(Web::new("api"));
-    unplaced.add(serving("api.lurus.cn", api.http()));
+    unplaced.add(edge_serving("api.lurus.cn", api.http()));
     assert_eq!(codes(&unplaced), ["error L0203"]);
 }
 
 #[test]
 fn names_are_covered_by_one_label() {
-    let served = |name: &str| codes(&edge(|api, _| serving(name, api.http())));
+    let served = |name: &str| codes(&edge(|api, _| edge_serving(name, api.http())));
     assert!(served("api.lurus.cn").is_empty());
     let refused = ["error L1233", "warning L1233"];
     assert_eq!(served("lurus.cn"), refused);
@@ -211,7 +214,7 @@ fn names_are_covered_by_one_label() {
 fn the_edge_waits_as_long_as_the_service() {
     let waits = |timeout: &str| {
         codes(&edge(|_, gateway| {
-            serving("ai.lurus.cn", gateway.http()).timeout(timeout)
+            edge_serving("ai.lurus.cn", gateway.http()).timeout(timeout)
         }))
     };
     assert!(waits("300s").is_empty());
@@ -301,7 +304,7 @@ fn what_is_refused_is_reported_where_it_was_said() {
     let hostile = edge(|api, _| {
         let certificate = Certificate::new("Bad Name").covers("*");
         let host = VirtualHost::new("b.lurus.cn").route("/{", api.http());
-        serving("a.lurus.cn; return 200", api.http())
+        edge_serving("a.lurus.cn; return 200", api.http())
             .certificate(certificate)
             .serves(host.with(Route::new("/x", api.http()).timeout("soon")))
     });
@@ -322,7 +325,7 @@ fn behind_caddy(routes: impl IntoIterator<Item = &'static str>) -> Cluster {
         caddy = caddy.with(Route::new(path, service.http()));
     }
     let caddy = cluster.add(caddy);
-    cluster.add(serving("ai.lurus.cn", caddy.http()));
+    cluster.add(edge_serving("ai.lurus.cn", caddy.http()));
     cluster
 }
 
@@ -374,7 +377,7 @@ fn memory_follows_from_the_largest_body() {
 #[test]
 fn bodies_that_are_only_passed_through_need_no_memory() {
     let cluster = edge(|api, _| {
-        serving("api.lurus.cn", api.http())
+        edge_serving("api.lurus.cn", api.http())
             .buffer_in_memory()
             .max_body("10GiB")
     });
@@ -388,7 +391,7 @@ fn one_address_has_a_share_of_the_connections() {
     let allowed = |change: fn(Nginx) -> Nginx| {
         let cluster = edge(|api, gateway| change(full_cluster(api, gateway)));
         let text = file(&cluster, "hosts/node-1/config/nginx-1/nginx/nginx.conf");
-        after(&text, "limit_conn clients ").concat()
+        values_after(&text, "limit_conn clients ").concat()
     };
     assert_eq!(allowed(|nginx| nginx), "1024;");
     assert_eq!(allowed(|nginx| nginx.connections(80_000)), "10000;");
@@ -397,7 +400,7 @@ fn one_address_has_a_share_of_the_connections() {
 }
 
 /// The lines that only the second text has.
-fn added(before: &str, after: &str) -> Vec<String> {
+fn added_lines(before: &str, after: &str) -> Vec<String> {
     let mut before = before.lines().peekable();
     let added = after
         .lines()
@@ -416,10 +419,10 @@ fn with_public(cluster: Cluster, index: usize, ip: &str) -> Cluster {
 
 #[test]
 fn only_the_ports_for_anyone_are_served_and_opened_on_a_public_address() {
-    let site = || edge(|api, _| serving("api.lurus.cn", api.http()));
+    let site = || edge(|api, _| edge_serving("api.lurus.cn", api.http()));
     let public = with_public(site(), 0, "203.0.113.7");
     assert!(codes(&public).is_empty());
-    let more = |path| added(&file(&site(), path), &file(&public, path));
+    let more = |path| added_lines(&file(&site(), path), &file(&public, path));
     let listens = [
         "80 default_server",
         "443 ssl default_server",
@@ -443,7 +446,7 @@ fn only_the_ports_for_anyone_are_served_and_opened_on_a_public_address() {
 
 #[test]
 fn a_public_address_must_be_unique_reachable_and_served_once() {
-    let site = || edge(|api, _| serving("api.lurus.cn", api.http()).on([NODES[0]]));
+    let site = || edge(|api, _| edge_serving("api.lurus.cn", api.http()).on([NODES[0]]));
     let found = |index, ip| codes(&with_public(site(), index, ip));
     assert_eq!(found(0, "10.0.0.11"), ["error L0104"]);
     assert_eq!(found(0, "0.0.0.0"), ["error L0103"]);
@@ -470,7 +473,7 @@ fn an_instance_behind_a_proxy_is_drained_through_the_proxy_of_its_host() {
     let caddy = Caddy::new("caddy").on(NODES).network(APP);
     let caddy = cluster.add(caddy.with(Route::new("/", api.http())));
     let second = VirtualHost::new("ai.lurus.cn").route("/", only.http());
-    cluster.add(serving("api.lurus.cn", caddy.http()).serves(second));
+    cluster.add(edge_serving("api.lurus.cn", caddy.http()).serves(second));
     let plan = plan(&cluster, "hosts");
     let edge = plan.workload(&checked("nginx")).unwrap();
     let servers = &edge.draining.as_ref().unwrap().servers;
@@ -502,7 +505,7 @@ fn a_proxy_waits_for_one_instance_unless_other_requests_may_lead_there() {
         if has_client {
             cluster.add(service("client", 4000).env("API", api.url()));
         }
-        cluster.add(serving("api.lurus.cn", caddy.http()));
+        cluster.add(edge_serving("api.lurus.cn", caddy.http()));
         let plan = plan(&cluster, "hosts");
         let edge = plan.workload(&checked("nginx")).unwrap();
         let forwarded = edge.draining.as_ref().unwrap().forwarded.iter();

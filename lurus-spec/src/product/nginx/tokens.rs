@@ -14,7 +14,11 @@ use crate::product::nginx::{Nginx, Route};
 const HEADER: &str = "proxy_set_header Authorization ";
 
 /// The token that the edge sends for the visitors of a route.
-fn of_route<'a>(route: &Route, policy: &Policy, lowering: &Lowering<'a>) -> Option<&'a SecretName> {
+fn route_token<'a>(
+    route: &Route,
+    policy: &Policy,
+    lowering: &Lowering<'a>,
+) -> Option<&'a SecretName> {
     let token = lowering.token(lowering.entry(&route.to)?.0)?;
     (!policy.logins().is_empty()).then_some(token)
 }
@@ -30,7 +34,7 @@ pub(super) fn variables(nginx: &Nginx, lowering: &Lowering<'_>) -> BTreeMap<EnvN
             tokens.extend(
                 policies
                     .iter()
-                    .filter_map(|policy| of_route(route, policy, lowering)),
+                    .filter_map(|policy| route_token(route, policy, lowering)),
             );
         }
     }
@@ -42,13 +46,13 @@ pub(super) fn variables(nginx: &Nginx, lowering: &Lowering<'_>) -> BTreeMap<EnvN
 }
 
 /// The generated statements of a route, with those that send its token.
-pub(super) fn sent(
+pub(super) fn with_token_header(
     mut lines: Vec<String>,
     route: &Route,
     policy: &Policy,
     lowering: &Lowering<'_>,
 ) -> Vec<String> {
-    if let Some(token) = of_route(route, policy, lowering) {
+    if let Some(token) = route_token(route, policy, lowering) {
         lines.retain(|line| !line.starts_with(HEADER));
         lines.extend([
             "set $upstream_login \"\";".to_owned(),

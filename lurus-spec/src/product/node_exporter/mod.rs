@@ -42,8 +42,8 @@ impl Component for NodeExporter {
         let hosts = meta.hosts().iter().copied();
         let members = place_by_host(meta, site, name, hosts, MEMORY, &ports);
         let exporters = Group {
-            ready: Some(probe(METRICS, "/")),
-            of_hosts: true,
+            readiness: Some(probe(METRICS, "/")),
+            is_per_host: true,
             ..Group::new(name.clone(), members)
         };
         let what = Words::new("one node exporter", "任意一个 node exporter");

@@ -11,19 +11,23 @@ pub(super) fn metrics(name: &Name) -> Metrics {
 }
 
 /// Labels of a disk in the tests of alerts.
-const DISK: &str =
+const DISK_LABELS: &str =
     "$job,instance=\"a\",host=\"h\",device=\"/dev/vda\",fstype=\"ext4\",mountpoint=\"/\"";
-const HOST: &[(&str, &str)] = &[("job", "$name"), ("instance", "a"), ("host", "h")];
+const HOST_LABELS: &[(&str, &str)] = &[("job", "$name"), ("instance", "a"), ("host", "h")];
 
 pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
-    let disk = |metric: &str| format!("{metric}{{{DISK}}}");
+    let disk = |metric: &str| format!("{metric}{{{DISK_LABELS}}}");
     let free = disk("node_filesystem_avail_bytes");
     let size = disk("node_filesystem_size_bytes");
     let readonly = disk("node_filesystem_readonly");
     let inodes = disk("node_filesystem_files");
     let inodes_free = disk("node_filesystem_files_free");
     let device = ("device", "/dev/vda");
-    let on_disk = [HOST, &[device, ("fstype", "ext4"), ("mountpoint", "/")]].concat();
+    let on_disk = [
+        HOST_LABELS,
+        &[device, ("fstype", "ext4"), ("mountpoint", "/")],
+    ]
+    .concat();
     let host = |metric: &str| format!("{metric}{{$job,instance=\"a\",host=\"h\"}}");
     let available = host("node_memory_MemAvailable_bytes");
     let memory = host("node_memory_MemTotal_bytes");
@@ -38,7 +42,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
     let file = format!("/told/{series}.prom");
     let mtime =
         format!("node_textfile_mtime_seconds{{$job,instance=\"a\",host=\"h\",file=\"{file}\"}}");
-    let expiry = Content::EXPIRY;
+    let expiry = Content::EXPIRY_SERIES;
     let expires = format!("{expiry}{{$job,instance=\"a\",host=\"h\",certificate=\"web\"}}");
     let group = RuleGroup::of(name).procedures(&[("HostInodesLow", "inodes"), ("HostMemoryLow", "memory"), ("HostOomKill", "memory"), ("HostCpuBusy", "cpu"), ("HostClockUnsynchronised", "clock"), ("HostClockSkew", "clock"), ("HostConntrackNearLimit", "conntrack"), ("ServiceRestarting", "crash-loop"), ("HostDown", "host-down"), ("HostDiskFull", "disk-full"), ("HostDiskExhausted", "disk-full"), ("HostDiskFillingUp", "disk-full"), ("HostDiskReadonly", "disk-readonly"), ("ServiceUnavailable", "not-ready"), ("ServiceInstanceNotReady", "not-ready"), ("HostConfigDrift", "differences"), ("HostDriftCheckOverdue", "differences"), ("CertificateExpiringSoon", "certificate")])
         .record(
@@ -51,7 +55,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
         )
         // These two fire before the alerts that they inhibit, which wait a minute or more.
         .alert(Alert {
-            hold: Duration::secs(0),
+            for_duration: Duration::secs(0),
             // As a hold time, it would be too short for a scrape interval of 30 s.
             expression: "up{$job} == 0 and up{$job} offset 15s == 0 and up{$job} offset 30s == 0".to_owned(),
             ..Alert::down(
@@ -134,7 +138,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 "{{ $labels.device }} on {{ $labels.host }} is read-only",
                 "The kernel remounted it read-only after disk errors: see `dmesg`. Move the programs to another host, then check or replace the disk.",
             )
-            .fires(&[(&readonly, "1x60")], &[HOST, &[device]].concat())
+            .fires(&[(&readonly, "1x60")], &[HOST_LABELS, &[device]].concat())
             .silent(&[(&readonly, "0x60")]),
         )
         .alert(
@@ -149,7 +153,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 "The OOM killer kills processes when memory runs out. Compare each member's usage \
                  with its limit. The cause may also be a process outside the cluster.",
             )
-            .fires(&[(&available, "5x60"), (&memory, "100x60")], HOST)
+            .fires(&[(&available, "5x60"), (&memory, "100x60")], HOST_LABELS)
             .silent(&[(&available, "50x60"), (&memory, "100x60")]),
         )
         .alert(
@@ -163,7 +167,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 "CPU usage on {{ $labels.host }} has been above 90 % for 15 minutes",
                 "Elections and health checks are delayed, and healthy members are treated as failed. Find the busy processes with `top`.",
             )
-            .fires(&[(idle, "0+1x60")], HOST)
+            .fires(&[(idle, "0+1x60")], HOST_LABELS)
             .silent(&[(idle, "0+50x60")]),
         )
         .alert(
@@ -178,7 +182,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 "`dmesg` says which one. A container that reached its limit restarts automatically. Raise the limit, or find out \
                  what uses the memory.",
             )
-            .fires(&[(&killed, "0+1x60")], HOST)
+            .fires(&[(&killed, "0+1x60")], HOST_LABELS)
             .silent(&[(&killed, "3x60")]),
         )
         .alert(
@@ -192,7 +196,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 "the clock of {{ $labels.host }} is not synchronised",
                 "Certificates, leases and the order of log lines depend on it. Check the time service: `timedatectl`, `chronyc tracking`.",
             )
-            .fires(&[(&synchronised, "0x60")], HOST)
+            .fires(&[(&synchronised, "0x60")], HOST_LABELS)
             .silent(&[(&synchronised, "1x60")]),
         )
         .alert(
@@ -206,7 +210,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 "the clock of {{ $labels.host }} is off by more than 50 ms",
                 "Check its time service with `chronyc sources`. It may be synchronised to a server whose time is wrong.",
             )
-            .fires(&[(&offset, "-0.2x60")], HOST)
+            .fires(&[(&offset, "-0.2x60")], HOST_LABELS)
             .silent(&[(&offset, "0.001x60")]),
         )
         .alert(
@@ -221,7 +225,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                 "New connections are dropped silently when the table is full. Raise `net.netfilter.nf_conntrack_max`, or find \
                  the program that opens so many: `conntrack -L | awk '{print $5}' | sort | uniq -c | sort -rn | head`.",
             )
-            .fires(&[(&tracked, "90x60"), (&limit, "100x60")], HOST)
+            .fires(&[(&tracked, "90x60"), (&limit, "100x60")], HOST_LABELS)
             .silent(&[(&tracked, "10x60"), (&limit, "100x60")]),
         )
         .alert(
@@ -256,7 +260,7 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
                  timer of the drift check, and the journal of its unit says what failed.",
             )
             // The clock of a test starts at 0. Until the first comparison, the file is as old as the setup of the host.
-            .fires(&[(&mtime, "-3600x60")], &[HOST, &[("file", file.as_str())]].concat())
+            .fires(&[(&mtime, "-3600x60")], &[HOST_LABELS, &[("file", file.as_str())]].concat())
             .silent(&[(&mtime, "-600x60")])
             // A host that was set up two hours before anything ran on it is compared when its timer runs next.
             .silent(&[(&mtime, "-7200x12 780x60")]),
@@ -281,11 +285,11 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
             )
             .silent(&[(&expires, "1209600x90")]),
         );
-    let group = super::maintenance_alerts::with_alerts(with_readiness(group));
+    let group = super::maintenance_alerts::with_alerts(with_readiness_alerts(group));
     if !has_certificates {
         return group;
     }
-    let own =
+    let authority_series =
         format!("{expiry}{{$job,instance=\"a\",host=\"h\",certificate=\"c\",of=\"authority\"}}");
     group
         .procedures(&[("ClusterCertificateExpiringSoon", "certificate")])
@@ -303,32 +307,32 @@ pub(super) fn rules(name: &Name, has_certificates: bool) -> RuleGroup {
              `cargo xtask status` prints the whole command.",
             )
             .fires(
-                &[(&own, "2505600x90")],
+                &[(&authority_series, "2505600x90")],
                 &[("job", "$name"), ("of", "authority")],
             )
-            .silent(&[(&own, "2678400x90")])
+            .silent(&[(&authority_series, "2678400x90")])
             .silent(&[(&expires, "777600x90")]),
         )
 }
 
 /// Adds the alerts about instances that keep crashing, or fail the readiness check which their host runs.
-fn with_readiness(group: RuleGroup) -> RuleGroup {
+fn with_readiness_alerts(group: RuleGroup) -> RuleGroup {
     let series = Probe::SERIES;
-    let of = |host: &str, member: &str| {
+    let member_series = |host: &str, member: &str| {
         format!(
             "{series}{{$job,instance=\"{host}\",host=\"{host}\",service=\"web\",member=\"{member}\"}}"
         )
     };
-    let (one, other) = (of("h", "web-1"), of("i", "web-2"));
+    let (one, other) = (member_series("h", "web-1"), member_series("i", "web-2"));
     let service = [("job", "$name"), ("service", "web")];
-    let restarts = one.replace(series, Probe::RESTARTS);
+    let restarts = one.replace(series, Probe::RESTARTS_SERIES);
     group
         .alert(
             Alert::new(
                 "ServiceRestarting",
                 Severity::Warning,
                 Duration::minutes(1),
-                format!("max by (job, host, service, member) (increase({}{{$job}}[15m])) > 2.5", Probe::RESTARTS),
+                format!("max by (job, host, service, member) (increase({}{{$job}}[15m])) > 2.5", Probe::RESTARTS_SERIES),
             )
             .says(
                 "{{ $labels.member }} on {{ $labels.host }} keeps crashing",

@@ -1,7 +1,9 @@
 //! Tests of the node exporter.
 
 use crate::component::Cluster;
-use crate::fixture::{DATA, NODES, cluster, in_pods, on_single_host, plan, started, with_images};
+use crate::fixture::{
+    DATA, NODES, cluster, on_single_host, plan, services_text, with_images, with_pods_target,
+};
 use crate::prelude::{Encryption, Redis};
 use crate::product::node_exporter::NodeExporter;
 use crate::targets::TARGETS;
@@ -11,7 +13,7 @@ use crate::targets::{CertificateHolder, holders};
 fn it_sees_its_host_and_can_change_nothing() {
     let mut cluster = cluster();
     cluster.add(NodeExporter::new("hosts").on(NODES));
-    let started_as = started(&cluster, "node-2");
+    let started_as = services_text(&cluster, "node-2");
     assert!(started_as.contains("\"/:/host:ro,rslave\""), "{started_as}");
     assert!(
         started_as.contains("--web.listen-address=10.0.1.12:9100"),
@@ -28,7 +30,7 @@ fn it_reads_what_disks_are_where_it_can() {
         let site = with_images(&[("node-exporter", image.as_str())]);
         let mut cluster = on_single_host(Cluster::new("test", site).network(DATA).trusts(DATA));
         cluster.add(NodeExporter::new("node-exporter").on(NODES));
-        started(&cluster, "node-1")
+        services_text(&cluster, "node-1")
     };
     let flag = "--path.udev.data=/host/run/udev/data";
     assert!(flags("v1.4.0").contains(flag));
@@ -38,7 +40,7 @@ fn it_reads_what_disks_are_where_it_can() {
 #[test]
 fn it_tells_when_the_certificates_of_members_end_on_every_target() {
     let described = |state| {
-        let mut cluster = in_pods(cluster()).encryption(state);
+        let mut cluster = with_pods_target(cluster()).encryption(state);
         cluster.add(NodeExporter::new("hosts").on(NODES));
         cluster.add(Redis::new("cache").on([NODES[0]]));
         cluster

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::component::{Check, Endpoint, EndpointRef, Rule, View, at_each};
+use crate::component::{Check, Endpoint, EndpointRef, Rule, View, label_origins};
 use crate::literal::{Duration, Name};
 use crate::model::{ComponentRef as _, Described as _, HostRef, Setting};
 use crate::product::haproxy::{ConnectionShares, HaProxy};
@@ -12,7 +12,7 @@ use crate::product::postgres::{PRIMARY, PostgresRef, REPLICA, idle_limit};
 use crate::report::{Origin, Report};
 
 /// The rules of this product, by code.
-pub(crate) const RULES: &[Rule] = &[NO_BACKENDS, ONE_POOLER, POOLS, TIMEOUTS, LIMITS];
+pub(crate) const RULES: &[Rule] = &[NO_BACKENDS, ONE_POOLER, POOL_BUDGET, TIMEOUTS, USER_LIMITS];
 
 const NO_BACKENDS: Rule = Rule {
     code: "L0411",
@@ -38,10 +38,10 @@ would budget for all connections.
 
 Describe one PgBouncer, and place it on every host that has applications.",
     source: "the meaning of a budget",
-    check: Check::Described(one_pooler),
+    check: Check::Described(check_one_pooler),
 };
 
-const POOLS: Rule = Rule {
+const POOL_BUDGET: Rule = Rule {
     code: "L0506",
     ensures: "Ensure the pools of all instances together open no more connections than the server allows.",
     explain: r"Each instance has two pools for each database: one for writes and one for reads. A pool opens as many
@@ -58,7 +58,7 @@ With a database for each customer, few of them are busy at a time. `.max_connect
 user who logs in: PgBouncer closes an idle connection to one database to open another. It is the default where the server has too few
 connections for a pool of each database.",
     source: "PgBouncer, config: default_pool_size, reserve_pool_size, max_db_connections",
-    check: Check::Described(pools),
+    check: Check::Described(check_pools),
 };
 
 const TIMEOUTS: Rule = Rule {
@@ -71,10 +71,10 @@ The same holds for `idle_session_timeout` of PostgreSQL, which gets a warning.
 PgBouncer accepts whole seconds only. With a `wait_timeout` of 0, clients would wait forever, and each would hold a
 connection of its application.",
     source: "PgBouncer, config: server_idle_timeout, query_wait_timeout; HAProxy, timeout server",
-    check: Check::Described(timeouts),
+    check: Check::Described(check_timeouts),
 };
 
-const LIMITS: Rule = Rule {
+const USER_LIMITS: Rule = Rule {
     code: "L1406",
     ensures: "Ensure a user with a connection limit has at least one connection for each PgBouncer instance.",
     explain: r"The server counts the connections of a user, whoever opens them, and refuses those beyond the limit. Each PgBouncer instance
@@ -83,19 +83,19 @@ others are busy.
 
 Raise `.connections(…)` of the user, or leave it out.",
     source: "PostgreSQL, CREATE ROLE: CONNECTION LIMIT; PgBouncer, config: max_user_connections",
-    check: Check::Described(limits),
+    check: Check::Described(check_user_limits),
 };
 
 /// A PgBouncer, the PostgreSQL that its author named, and the endpoint for writes there.
 type PooledDatabase<'v> = (&'v PgBouncer, &'v Setting<PostgresRef>, &'v Endpoint);
 
-fn pooled<'v>(view: &'v View<'_>) -> Vec<PooledDatabase<'v>> {
+fn pooled_databases<'v>(view: &'v View<'_>) -> Vec<PooledDatabase<'v>> {
     view.all::<PgBouncer>()
         .filter_map(|(pgbouncer, _)| {
             let set = pgbouncer.postgres.as_ref()?;
             // Another rule reports references to components that are not in the cluster.
-            let behind = view.declaration(set.value.name())?;
-            let primary = behind.endpoint(&set.value.primary().endpoint)?;
+            let backend = view.declaration(set.value.name())?;
+            let primary = backend.endpoint(&set.value.primary().endpoint)?;
             Some((pgbouncer, set, primary))
         })
         .collect()
@@ -112,9 +112,9 @@ fn check_has_backends(view: &View<'_>, report: &mut Report) {
             );
         }
     }
-    for (pgbouncer, set, endpoint) in pooled(view) {
+    for (pgbouncer, set, endpoint) in pooled_databases(view) {
         let name = &pgbouncer.meta.name.value;
-        if endpoint.inside.is_empty() && !view.has_refused(set.value.name(), "database") {
+        if endpoint.resource_names.is_empty() && !view.has_refused(set.value.name(), "database") {
             report.push(
                 NO_BACKENDS
                     .error(format!(
@@ -125,11 +125,11 @@ fn check_has_backends(view: &View<'_>, report: &mut Report) {
                     .help(format!("add `.database(\"…\")` to `{}`", set.value)),
             );
         }
-        for database in &endpoint.inside {
+        for database in &endpoint.resource_names {
             let Some(stem) = database.strip_suffix(READ_SUFFIX) else {
                 continue;
             };
-            if endpoint.inside.iter().any(|other| other == stem) {
+            if endpoint.resource_names.iter().any(|other| other == stem) {
                 report.push(
                     NO_BACKENDS
                         .error(format!(
@@ -146,7 +146,7 @@ fn check_has_backends(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn one_pooler(view: &View<'_>, report: &mut Report) {
+fn check_one_pooler(view: &View<'_>, report: &mut Report) {
     let mut poolers: BTreeMap<&Name, Vec<(&Origin, String)>> = BTreeMap::new();
     for (pgbouncer, _) in view.all::<PgBouncer>() {
         if let Some(set) = &pgbouncer.postgres {
@@ -156,12 +156,12 @@ fn one_pooler(view: &View<'_>, report: &mut Report) {
         }
     }
     poolers.retain(|_, poolers| poolers.len() > 1);
-    for (behind, poolers) in poolers {
+    for (backend, poolers) in poolers {
         let finding = ONE_POOLER.error(format!(
-            "{} PgBouncer components pool connections to `{behind}`",
+            "{} PgBouncer components pool connections to `{backend}`",
             poolers.len()
         ));
-        let finding = at_each(finding, poolers);
+        let finding = label_origins(finding, poolers);
         report
             .push(finding.help("describe one PgBouncer, and place it on the hosts of all of them"));
     }
@@ -171,23 +171,27 @@ fn one_pooler(view: &View<'_>, report: &mut Report) {
 fn proxies<'v>(view: &'v View<'_>, postgres: &PostgresRef) -> Vec<&'v HaProxy> {
     let all = view.all::<HaProxy>().map(|(haproxy, _)| haproxy);
     all.filter(|haproxy| {
-        let behind = haproxy.postgres.as_ref();
-        behind.is_some_and(|set| &set.value == postgres)
+        let backend = haproxy.postgres.as_ref();
+        backend.is_some_and(|set| &set.value == postgres)
     })
     .collect()
 }
 
 /// The connections that HAProxy allows one instance of PgBouncer.
-fn allowed(haproxy: &HaProxy, pgbouncer: &PgBouncer, connections: u32) -> ConnectionShares {
-    let ConnectionShares { write, read } = haproxy.shares(connections);
+fn allowed_connections(
+    haproxy: &HaProxy,
+    pgbouncer: &PgBouncer,
+    connections: u32,
+) -> ConnectionShares {
+    let ConnectionShares { write, read } = haproxy.connection_shares(connections);
     let count = |hosts: &[HostRef]| u32::try_from(hosts.len()).unwrap_or(u32::MAX).max(1);
-    let (own, others) = (pgbouncer.meta.hosts(), haproxy.meta.hosts());
+    let (pooler_hosts, others) = (pgbouncer.meta.hosts(), haproxy.meta.hosts());
     // An instance with an HAProxy on its own host uses only that HAProxy. Otherwise all instances share all of them.
     let each = |connections: u32| {
-        if own.iter().all(|host| others.contains(host)) {
+        if pooler_hosts.iter().all(|host| others.contains(host)) {
             connections
         } else {
-            connections.saturating_mul(count(others)) / count(own)
+            connections.saturating_mul(count(others)) / count(pooler_hosts)
         }
     };
     ConnectionShares {
@@ -197,14 +201,18 @@ fn allowed(haproxy: &HaProxy, pgbouncer: &PgBouncer, connections: u32) -> Connec
 }
 
 /// The connections that the instance on a host may open to this primary.
-pub(in crate::product) fn writes_at(view: &View<'_>, primary: &EndpointRef, host: HostRef) -> u32 {
-    let mut all = pooled(view).into_iter();
-    let here = all.find(|(pgbouncer, set, _)| {
+pub(in crate::product) fn max_write_connections(
+    view: &View<'_>,
+    primary: &EndpointRef,
+    host: HostRef,
+) -> u32 {
+    let mut all = pooled_databases(view).into_iter();
+    let colocated = all.find(|(pgbouncer, set, _)| {
         set.value.primary() == *primary && pgbouncer.meta.hosts().contains(&host)
     });
-    here.map_or(0, |(pgbouncer, set, endpoint)| {
+    colocated.map_or(0, |(pgbouncer, set, endpoint)| {
         let pools = pools_of(view, pgbouncer, &set.value, endpoint);
-        pools.writes() - pools.direct
+        pools.max_writes() - pools.direct
     })
 }
 
@@ -221,12 +229,12 @@ pub(in crate::product) struct SessionPool<'v> {
 
 pub(in crate::product) fn session_pools<'v>(view: &'v View<'_>) -> Vec<SessionPool<'v>> {
     let mut all = Vec::new();
-    for (pgbouncer, set, endpoint) in pooled(view) {
+    for (pgbouncer, set, endpoint) in pooled_databases(view) {
         if pgbouncer.pools_transactions() || endpoint.connections.is_none() {
             continue;
         }
         let pools = pools_of(view, pgbouncer, &set.value, endpoint);
-        let max = pools.shared.map_or(u32::MAX, |shared| shared.each);
+        let max = pools.shared.map_or(u32::MAX, |shared| shared.per_user);
         for (name, size, option) in [
             (PRIMARY, pools.write, "pool_size"),
             (REPLICA, pools.read, "read_pool_size"),
@@ -270,28 +278,30 @@ fn check_zero_sizes(pgbouncer: &PgBouncer, report: &mut Report) {
             continue;
         };
         let title = format!("`{option}` of `{name}` cannot be 0");
-        let finding = POOLS
+        let finding = POOL_BUDGET
             .error(title)
             .primary(set.origin.clone(), "must be at least 1");
         report.push(finding.help(format!("write at least `.{option}(1)`, or remove it")));
     }
 }
 
-fn pools(view: &View<'_>, report: &mut Report) {
+fn check_pools(view: &View<'_>, report: &mut Report) {
     for (pgbouncer, _) in view.all::<PgBouncer>() {
         check_zero_sizes(pgbouncer, report);
     }
-    for (pgbouncer, set, endpoint) in pooled(view) {
-        let (Some(connections), false) = (endpoint.connections, endpoint.inside.is_empty()) else {
+    for (pgbouncer, set, endpoint) in pooled_databases(view) {
+        let (Some(connections), false) = (endpoint.connections, endpoint.resource_names.is_empty())
+        else {
             continue;
         };
         let instances = pgbouncer.meta.hosts().len();
         let haproxy = proxies(view, &set.value).first().copied();
-        let between = haproxy.map(|haproxy| allowed(haproxy, pgbouncer, connections));
+        let proxy_shares =
+            haproxy.map(|haproxy| allowed_connections(haproxy, pgbouncer, connections));
         let proxies = haproxy.map_or(0, |haproxy| haproxy.meta.hosts().len());
         let server = Server::new(endpoint, connections, instances.max(proxies));
         let found = pgbouncer.pools(server);
-        if let Some(title) = too_large(pgbouncer, &found, server, between) {
+        if let Some(title) = overflow_title(pgbouncer, &found, server, proxy_shares) {
             let declared = [
                 &pgbouncer.max_connections,
                 &pgbouncer.pool_size,
@@ -300,11 +310,11 @@ fn pools(view: &View<'_>, report: &mut Report) {
                 &pgbouncer.direct_connections,
             ];
             let declared: Vec<_> = declared.into_iter().flatten().collect();
-            let mut finding = POOLS.error(title);
+            let mut finding = POOL_BUDGET.error(title);
             let opens = format!(
                 "each instance (of {instances}) opens up to {} connections for writes and {} for reads",
-                found.writes(),
-                found.reads()
+                found.max_writes(),
+                found.max_reads()
             );
             finding = match declared.as_slice() {
                 [] => finding.primary(pgbouncer.meta.name.origin.clone(), opens),
@@ -313,12 +323,12 @@ fn pools(view: &View<'_>, report: &mut Report) {
                     |finding, set| finding.primary(set.origin.clone(), "this adds to it"),
                 ),
             };
-            if let Some((haproxy, between)) = haproxy.zip(between) {
+            if let Some((haproxy, proxy_shares)) = haproxy.zip(proxy_shares) {
                 finding = finding.secondary(
                     haproxy.shares_origin(),
                     format!(
                         "allows each instance {} connections for writes and {} for reads",
-                        between.write, between.read
+                        proxy_shares.write, proxy_shares.read
                     ),
                 );
             }
@@ -326,32 +336,32 @@ fn pools(view: &View<'_>, report: &mut Report) {
                 set.origin.clone(),
                 format!("has {connections} connections for clients"),
             );
-            report.push(finding.help(help(pgbouncer, &found, server, between)));
+            report.push(finding.help(sizing_help(pgbouncer, &found, server, proxy_shares)));
         }
     }
 }
 
 /// Why the pools do not fit, as the title of the finding.
-fn too_large(
+fn overflow_title(
     pgbouncer: &PgBouncer,
     pools: &Pools,
     server: Server,
-    between: Option<ConnectionShares>,
+    proxy_shares: Option<ConnectionShares>,
 ) -> Option<String> {
     let name = &pgbouncer.meta.name.value;
     let instances = pgbouncer.meta.hosts().len() as u64;
-    let wanted = u64::from(pools.all()).saturating_mul(instances);
+    let wanted = u64::from(pools.max_total()).saturating_mul(instances);
     if wanted > u64::from(server.connections) {
         return Some(format!(
             "`{name}` may open {wanted} connections, but the server has only {}",
             server.connections
         ));
     }
-    let between = between?;
-    let (what, wanted, allowed) = if pools.writes() > between.write {
-        ("writes", pools.writes(), between.write)
-    } else if pools.reads() > between.read {
-        ("reads", pools.reads(), between.read)
+    let proxy_shares = proxy_shares?;
+    let (what, wanted, allowed) = if pools.max_writes() > proxy_shares.write {
+        ("writes", pools.max_writes(), proxy_shares.write)
+    } else if pools.max_reads() > proxy_shares.read {
+        ("reads", pools.max_reads(), proxy_shares.read)
     } else {
         return None;
     };
@@ -361,19 +371,19 @@ fn too_large(
 }
 
 /// The help text, with the largest sizes that fit.
-fn help(
+fn sizing_help(
     pgbouncer: &PgBouncer,
     pools: &Pools,
     server: Server,
-    between: Option<ConnectionShares>,
+    proxy_shares: Option<ConnectionShares>,
 ) -> String {
     let instances = u32::try_from(pgbouncer.meta.hosts().len())
         .unwrap_or(u32::MAX)
         .max(1);
     let share = server.connections / instances;
     let (write, read) = (share * 2 / 3, share - share * 2 / 3);
-    let (write, read) = match between {
-        Some(between) => (between.write.min(write), between.read.min(read)),
+    let (write, read) = match proxy_shares {
+        Some(proxy_shares) => (proxy_shares.write.min(write), proxy_shares.read.min(read)),
         None => (write, read),
     };
     let write = write.saturating_sub(pools.direct);
@@ -383,7 +393,7 @@ fn help(
             .filter(|size| *size > 0)
     };
     let sizes = fitting(write).zip(fitting(read));
-    let together = server.for_each_user(write, read);
+    let together = server.per_user_limit(write, read);
     match sizes.filter(|_| pools.shared.is_none()) {
         Some((write, read)) => format!(
             "write at most `.pool_size({write})` and `.read_pool_size({read})`, or raise `.max_connections(…)` of the database"
@@ -398,15 +408,18 @@ fn help(
     }
 }
 
-fn limits(view: &View<'_>, report: &mut Report) {
-    for (pgbouncer, set, endpoint) in pooled(view) {
+fn check_user_limits(view: &View<'_>, report: &mut Report) {
+    for (pgbouncer, set, endpoint) in pooled_databases(view) {
         let instances = pgbouncer.meta.hosts().len();
         let min = u32::try_from(instances).unwrap_or(u32::MAX);
-        let too_low = endpoint.limits.iter().filter(|(_, max)| **max < min);
+        let too_low = endpoint
+            .user_connection_limits
+            .iter()
+            .filter(|(_, max)| **max < min);
         for (user, connections) in too_low {
             let name = &pgbouncer.meta.name.value;
             report.push(
-                LIMITS
+                USER_LIMITS
                     .error(format!(
                         "user `{user}` has fewer connections than `{name}` has instances"
                     ))
@@ -423,7 +436,7 @@ fn limits(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn timeouts(view: &View<'_>, report: &mut Report) {
+fn check_timeouts(view: &View<'_>, report: &mut Report) {
     for (pgbouncer, _) in view.all::<PgBouncer>() {
         let name = &pgbouncer.meta.name.value;
         let options = [
@@ -464,18 +477,18 @@ fn timeouts(view: &View<'_>, report: &mut Report) {
             );
         }
         for haproxy in proxies(view, &postgres.value) {
-            let (idle, kept) = pgbouncer.idle_timeout_or_default().into_parts();
-            let (silence, closed) = haproxy.silence().into_parts();
-            if idle < silence {
+            let (idle, idle_origin) = pgbouncer.idle_timeout_or_default().into_parts();
+            let (proxy_timeout, closed) = haproxy.effective_session_timeout().into_parts();
+            if idle < proxy_timeout {
                 continue;
             }
             report.push(
                 TIMEOUTS.error(format!("HAProxy closes idle connections before `{name}` does"))
-                .primary(kept, format!("keeps idle connections for {idle}"))
-                .primary(closed, format!("closes idle connections after {silence}"))
+                .primary(idle_origin, format!("keeps idle connections for {idle}"))
+                .primary(closed, format!("closes idle connections after {proxy_timeout}"))
                 .help(format!(
                     "write `.idle_timeout(\"{}s\")` on `{name}`, or a longer `session_timeout` on the HAProxy in between",
-                    (silence.as_secs() / 3).max(1)
+                    (proxy_timeout.as_secs() / 3).max(1)
                 )),
             );
         }

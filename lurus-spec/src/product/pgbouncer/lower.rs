@@ -14,7 +14,7 @@ use crate::plan::{
 };
 use crate::product::pgbouncer::pools::{Pools, Server};
 use crate::product::pgbouncer::{LOOKUP_ROLE, METRICS, PgBouncer, READ_SUFFIX, SQL, STATS_USER};
-use crate::product::postgres::{proxies, ssl_parameters, variables_of};
+use crate::product::postgres::{password_variables, proxies, ssl_parameters};
 use crate::template;
 use crate::yaml::Node;
 
@@ -95,13 +95,13 @@ pub(super) struct User {
 }
 
 /// Longer than retransmissions on a busy network take, and half as long as the election of a new primary.
-const UNANSWERED: Duration = Duration::secs(15);
+const UNACKED_TIMEOUT: Duration = Duration::secs(15);
 
 const MOUNT: &str = "/etc/pgbouncer";
-const USERS: &str = "/tmp/userlist.txt";
+const USERLIST_FILE: &str = "/tmp/userlist.txt";
 
 /// The certificate authorities that the image trusts.
-const TRUSTED: &str = "/etc/ssl/certs/ca-certificates.crt";
+const SYSTEM_CA_BUNDLE: &str = "/etc/ssl/certs/ca-certificates.crt";
 
 pub(super) fn lower(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Vec<Workload> {
     let mut workloads = vec![instances(pgbouncer, lowering)];
@@ -114,7 +114,7 @@ pub(super) fn lower(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Vec<Workl
 fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
     let meta = &pgbouncer.meta;
     let name = &meta.name.value;
-    let (primary, replica) = behind(pgbouncer);
+    let (primary, replica) = backend_endpoints(pgbouncer);
     let server = lowering.endpoint(&primary);
     let server = server.expect("a checked need names an endpoint that exists");
     let in_front = lowering.entry(&primary);
@@ -122,15 +122,15 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
     let connections = server.connections.unwrap_or(u32::MAX);
     let shares = meta.hosts().len().max(proxies);
     let pools = pgbouncer.pools(Server::new(server, connections, shares));
-    let ways = [
+    let pool_targets = [
         (&primary, "", pools.write),
         (&replica, READ_SUFFIX, pools.read),
     ]
     .map(|(endpoint, suffix, size)| (address(pgbouncer, lowering, endpoint), suffix, size));
-    let database = |dbname: &str, way: &((String, String), &str, u32)| {
-        let ((host, port), suffix, size) = way;
+    let database = |dbname: &str, pool_target: &((String, String), &str, u32)| {
+        let ((host, port), suffix, size) = pool_target;
         Database {
-            name: key(&format!("{dbname}{suffix}")),
+            name: quote_key(&format!("{dbname}{suffix}")),
             host: host.clone(),
             port: port.clone(),
             dbname: dbname.to_owned(),
@@ -138,24 +138,30 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
             most_connections: pools.max_connections(*size),
         }
     };
-    let databases = server.inside.iter();
-    let databases = databases.flat_map(|dbname| ways.each_ref().map(|way| database(dbname, way)));
-    let unlisted = server.open_ended.then(|| database("", &ways[0]));
+    let databases = server.resource_names.iter();
+    let databases = databases.flat_map(|dbname| {
+        pool_targets
+            .each_ref()
+            .map(|pool_target| database(dbname, pool_target))
+    });
+    let unlisted = server
+        .allows_other_names
+        .then(|| database("", &pool_targets[0]));
     // Of the replicas, so that clients can log in while there is no primary.
     let lookup_database = pools.shared.filter(|_| pgbouncer.uses_auth_query());
-    let lookup_database = lookup_database.and(server.inside.first());
+    let lookup_database = lookup_database.and(server.resource_names.first());
     let lookup_database = lookup_database.map(|dbname| format!("{dbname}{READ_SUFFIX}"));
     let transport = lowering.transport(name, &primary);
     let (server_tls, authorities, folder) = match &transport {
         Transport::Plaintext => ("disable", None, None),
         Transport::Encrypted => ("require", None, None),
         Transport::Verified { authorities: None } => {
-            ("verify-full", Some(TRUSTED.to_owned()), None)
+            ("verify-full", Some(SYSTEM_CA_BUNDLE.to_owned()), None)
         }
         Transport::Verified {
             authorities: Some(file),
         } => {
-            let of_host = file.parent().filter(|_| !transport.is_of_cluster());
+            let of_host = file.parent().filter(|_| !transport.uses_cluster_ca());
             ("verify-full", Some(file.to_string()), of_host)
         }
     };
@@ -175,7 +181,7 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
             is_controlled,
             bind: Symbol::OwnBind.token(),
             port: Symbol::OwnPort(SQL.into()).token(),
-            users: USERS,
+            users: USERLIST_FILE,
             lookup_role: pgbouncer.uses_auth_query().then_some(LOOKUP_ROLE),
             lookup_database,
             stats_user: pgbouncer
@@ -183,17 +189,17 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
                 .then_some(STATS_USER),
             session_mode: !pgbouncer.pools_transactions(),
             ignores_options: pgbouncer.ignore_startup_options_or_default().value,
-            max_user_connections: pools.shared.map(|shared| shared.each),
+            max_user_connections: pools.shared.map(|shared| shared.per_user),
             max_clients,
             reserve: pools.reserve,
             max_prepared_statements: pgbouncer.max_prepared_statements_or_default().value,
             idle_timeout: pgbouncer.idle_timeout_or_default().value.as_secs(),
             wait_timeout: pgbouncer.wait_timeout_or_default().value.as_secs(),
-            unanswered: in_front.is_none().then(|| UNANSWERED.as_millis()),
+            unanswered: in_front.is_none().then(|| UNACKED_TIMEOUT.as_millis()),
             client_tls,
             server_tls,
             authorities,
-            limits: limits(pgbouncer, server, &pools),
+            limits: user_limits(pgbouncer, server, &pools),
         },
     );
     let users = users(pgbouncer, lowering, server, &pools);
@@ -208,17 +214,17 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
                     variable: variable.clone(),
                     given: secret
                         .secrets()
-                        .any(|(secret, _)| lowering.is_provided(secret)),
+                        .any(|(secret, _)| lowering.is_external_secret(secret)),
                 })
                 .collect(),
-            file: USERS,
+            file: USERLIST_FILE,
             console: is_controlled
                 .then(|| format!("{}:{}", Symbol::OwnAddress, Symbol::OwnPort(SQL.into()))),
         },
     );
     // A user that PgBouncer knows without asking the server, so that the health check works without it.
     let probed = users.first().map(|(user, ..)| user.clone());
-    let database = server.inside.first().map_or("", String::as_str);
+    let database = server.resource_names.first().map_or("", String::as_str);
     let file = |name: &'static str, body: String, cost| {
         ConfigFile::new(name, Body::Lines(body.into()), cost)
     };
@@ -227,7 +233,7 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
         .map(|(_, variable, secret)| (checked(&variable), secret));
     let env: BTreeMap<EnvName, Text> = own
         // The image's own start script writes to this file if it does not exist, and the default path is read-only.
-        .chain([(checked("AUTH_FILE"), USERS.into())])
+        .chain([(checked("AUTH_FILE"), USERLIST_FILE.into())])
         .collect();
     Workload {
         command: ["sh".to_owned(), format!("{MOUNT}/start.sh")]
@@ -243,7 +249,7 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
         }],
         tls: lowering
             .certified(name, Cost::signal("HUP"), Cost::signal("HUP"))
-            .map(|tls| tls.also_on(SQL, Handshake::StartTls("postgres"))),
+            .map(|tls| tls.with_extra_port(SQL, Handshake::StartTls("postgres"))),
         host_paths: folder
             .map(|folder| HostPath {
                 path: HostDir::At(folder.clone()),
@@ -272,7 +278,7 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
         },
         scratch: vec![checked("/tmp")],
         published: vec![SQL.into()],
-        unprivileged: Some((70, 70)),
+        unprivileged_user: Some((70, 70)),
         ..lowering.workload(
             meta,
             name,
@@ -284,11 +290,11 @@ fn instances(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
                 // One for each client and server connection, and some for the process itself. Rounded up to a multiple
                 // of 1024, so that a slightly larger pool does not recreate the container.
                 open_files: max_clients
-                    .saturating_add(pools.all())
+                    .saturating_add(pools.max_total())
                     .saturating_add(128)
                     .checked_next_multiple_of(1024)
                     .unwrap_or(u32::MAX),
-                ..Resources::of(meta, pgbouncer.usual_memory(&lowering.site))
+                ..Resources::of(meta, pgbouncer.default_memory(&lowering.site))
             },
         )
     }
@@ -317,10 +323,10 @@ fn exporters(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
             checked("PGPASSWORD"),
             Symbol::Secret(meta.secret("stats-password")).into(),
         )]),
-        unprivileged: Some((65_534, 65_534)),
+        unprivileged_user: Some((65_534, 65_534)),
         ..lowering.workload(
             meta,
-            &pgbouncer.exporter(),
+            &pgbouncer.exporter_name(),
             Words::new("PgBouncer metrics", "PgBouncer 的监控指标"),
             Resources::memory(Size::mib(64), meta.name.origin.clone()),
         )
@@ -330,10 +336,10 @@ fn exporters(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Workload {
 /// The data for programs outside the cluster: where the pool is, and which PostgreSQL it belongs to.
 pub(super) fn client_access(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Vec<ClientAccess> {
     let meta = &pgbouncer.meta;
-    let (primary, _) = behind(pgbouncer);
+    let (primary, _) = backend_endpoints(pgbouncer);
     let contract = lowering.client_access(meta, "postgres_pool", &meta.name.value, &SQL.into());
     let to = Node::str(primary.component.as_str());
-    let is_tls = lowering.site.encryption(&meta.name.value).is_used();
+    let is_tls = lowering.site.encryption(&meta.name.value).clients_use_tls();
     vec![ClientAccess {
         entry: contract
             .entry
@@ -344,27 +350,27 @@ pub(super) fn client_access(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> V
 }
 
 /// Instances change alone, and each knows its plain clients.
-pub(super) fn encrypted(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> EncryptionState {
+pub(super) fn encryption_state(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> EncryptionState {
     // Releases differ in their columns.
-    const PLAIN: &str = r#"NR == 1 { for (i = 1; i <= NF; i++) at[$i] = i; next }
+    const PLAINTEXT_CLIENTS: &str = r#"NR == 1 { for (i = 1; i <= NF; i++) at[$i] = i; next }
         $at["tls"] == "" && !seen[$at["addr"], $at["user"]]++ { print $at["addr"], "as", $at["user"], $at["application_name"] }"#;
     let verified = ssl_parameters(&Transport::of(Encryption::Required), '&');
     let instances = lowering.peers(&pgbouncer.meta.name.value, SQL).into_iter();
-    let asked = instances.map(|at| {
+    let client_listings = instances.map(|at| {
         let console = format!("postgres://{STATS_USER}@{at}/pgbouncer?{verified}");
         let script = format!(
-            "all=$(PGPASSWORD=$STATS_PASSWORD psql -XA -P footer=off '{console}' -c 'SHOW CLIENTS') && printf '%s\\n' \"$all\" | awk -F '|' '{PLAIN}'"
+            "all=$(PGPASSWORD=$STATS_PASSWORD psql -XA -P footer=off '{console}' -c 'SHOW CLIENTS') && printf '%s\\n' \"$all\" | awk -F '|' '{PLAINTEXT_CLIENTS}'"
         );
         MemberCommand::new(&at.name, ["sh", "-c", &script])
     });
     EncryptionState {
-        plaintext_clients: asked.collect(),
+        plaintext_clients: client_listings.collect(),
         ..EncryptionState::default()
     }
 }
 
 /// The endpoints of the server for writes and for reads.
-pub(super) fn behind(pgbouncer: &PgBouncer) -> (EndpointRef, EndpointRef) {
+pub(super) fn backend_endpoints(pgbouncer: &PgBouncer) -> (EndpointRef, EndpointRef) {
     let set = pgbouncer.postgres.as_ref();
     let postgres = &set.expect("a checked PgBouncer has a server").value;
     (postgres.primary(), postgres.replica())
@@ -377,7 +383,7 @@ fn address(
     lowering: &Lowering<'_>,
     endpoint: &EndpointRef,
 ) -> (String, String) {
-    match lowering.reached(&pgbouncer.meta.name.value, endpoint) {
+    match lowering.resolve_endpoint(&pgbouncer.meta.name.value, endpoint) {
         None => (String::new(), String::new()),
         Some(ResolvedEndpoint::Colocated { group, port }) => (
             Symbol::BesideAddress(group.clone(), port.clone()).token(),
@@ -396,7 +402,7 @@ fn address(
 }
 
 /// A name before `=`. PgBouncer reads letters, digits, `_`, `.` and `-` as they are.
-fn key(name: &str) -> String {
+fn quote_key(name: &str) -> String {
     match name.contains('@') {
         true => format!("'{name}'"),
         false => name.to_owned(),
@@ -405,13 +411,16 @@ fn key(name: &str) -> String {
 
 /// The share that each instance has in the connections of a user with a limit. What all databases share is not for the role that looks up
 /// passwords, which needs one.
-fn limits(pgbouncer: &PgBouncer, server: &Endpoint, pools: &Pools) -> Vec<Limit> {
+fn user_limits(pgbouncer: &PgBouncer, server: &Endpoint, pools: &Pools) -> Vec<Limit> {
     let instances = u32::try_from(pgbouncer.meta.hosts().len()).unwrap_or(u32::MAX);
-    let max = pools.shared.map_or(u32::MAX, |shared| shared.each);
-    let limits = server.limits.iter().map(|(user, limit)| Limit {
-        user: key(user),
-        connections: (limit / instances.max(1)).clamp(1, max),
-    });
+    let max = pools.shared.map_or(u32::MAX, |shared| shared.per_user);
+    let limits = server
+        .user_connection_limits
+        .iter()
+        .map(|(user, limit)| Limit {
+            user: quote_key(user),
+            connections: (limit / instances.max(1)).clamp(1, max),
+        });
     let looks_up = pools.shared.filter(|_| pgbouncer.uses_auth_query());
     let lookups = looks_up.map(|_| Limit {
         user: LOOKUP_ROLE.to_owned(),
@@ -439,11 +448,13 @@ fn users(
     let lookups = looks_up.then(|| own(LOOKUP_ROLE, "LOOKUP_PASSWORD", "lookup-password"));
     let application = server.login.iter();
     let application = application.map(|login| (login, "APP_PASSWORD".to_owned()));
-    let variables = variables_of(server.logins.iter().map(|login| login.user.as_str()));
+    let variables = password_variables(server.logins.iter().map(|login| login.user.as_str()));
     let variables = variables.iter().map(ToString::to_string);
-    let named = server.logins.iter().zip(variables);
-    let logins = application.chain(named).filter(|(login, _)| {
-        !looks_up || pools.shared.is_some() || server.limits.contains_key(&login.user)
+    let login_variables = server.logins.iter().zip(variables);
+    let logins = application.chain(login_variables).filter(|(login, _)| {
+        !looks_up
+            || pools.shared.is_some()
+            || server.user_connection_limits.contains_key(&login.user)
     });
     let logins = logins.map(|(login, variable)| {
         let secret = Text::from(Symbol::Secret(login.password.clone()));
@@ -456,7 +467,7 @@ fn users(
     let switchover = switchover.map(|secret| {
         (
             "pg_switchover".to_owned(),
-            proxies::VARIABLE.to_owned(),
+            proxies::PASSWORD_VARIABLE.to_owned(),
             Symbol::Secret(secret).into(),
         )
     });

@@ -34,7 +34,7 @@ use crate::product::postgres::{
 use crate::report::Origin;
 
 pub(crate) use check::RULES;
-pub(super) use check::{session_pools, writes_at};
+pub(super) use check::{max_write_connections, session_pools};
 
 /// PgBouncer: a PostgreSQL connection pooler on each application's host.
 ///
@@ -115,10 +115,10 @@ pub struct PgBouncer {
 const MEMORY: Size = Size::mib(128);
 
 /// The memory for each client: about ten kilobytes, doubled.
-const FOR_CLIENT: Size = Size::of_bytes(20 * 1024);
+const MEMORY_PER_CLIENT: Size = Size::of_bytes(20 * 1024);
 
 /// What TLS adds to that: the buffers and keys of OpenSSL.
-const FOR_TLS: Size = Size::of_bytes(64 * 1024);
+const TLS_MEMORY_PER_CLIENT: Size = Size::of_bytes(64 * 1024);
 
 const METRICS: &str = "metrics";
 /// The endpoint of an instance's statistics.
@@ -158,11 +158,11 @@ impl PgBouncer {
     }
 
     /// The memory limit of an instance, unless the description sets one.
-    fn usual_memory(&self, site: &Site<'_>) -> Size {
+    fn default_memory(&self, site: &Site<'_>) -> Size {
         let clients = self.max_clients_or_default().value;
         let each = match site.encryption(&self.meta.name.value).is_served() {
-            true => FOR_CLIENT.saturating_add(FOR_TLS),
-            false => FOR_CLIENT,
+            true => MEMORY_PER_CLIENT.saturating_add(TLS_MEMORY_PER_CLIENT),
+            false => MEMORY_PER_CLIENT,
         };
         MEMORY.max(each.saturating_mul(clients.into()))
     }
@@ -194,7 +194,7 @@ impl PgBouncer {
         proxies::password(&postgres.value, site)
     }
 
-    fn exporter(&self) -> Name {
+    fn exporter_name(&self) -> Name {
         self.meta.derive("exporter")
     }
 }
@@ -207,11 +207,11 @@ impl Component for PgBouncer {
         let members = place(
             meta,
             site,
-            self.usual_memory(site),
+            self.default_memory(site),
             &[(SQL.into(), port, origin)],
         );
         let instances = Group {
-            ready: Some(Probe {
+            readiness: Some(Probe {
                 port: SQL.into(),
                 check: Ask::Tcp,
             }),
@@ -226,10 +226,10 @@ impl Component for PgBouncer {
             .iter()
             .flat_map(|set| [set.value.primary(), set.value.replica()])
             .collect();
-        let ways = [PRIMARY, REPLICA].into_iter().zip(&pins);
-        let endpoints = ways.map(|(endpoint, behind)| Endpoint {
+        let backends = [PRIMARY, REPLICA].into_iter().zip(&pins);
+        let endpoints = backends.map(|(endpoint, backend)| Endpoint {
             connections: Some(self.max_clients_or_default().value),
-            behind: Some(behind.clone()),
+            backend: Some(backend.clone()),
             pools_transactions: self.pools_transactions(),
             transport: Transport::of(site.encryption(name)),
             ..Endpoint::new(endpoint, "postgresql", name.clone(), SQL, Reach::Any)
@@ -266,15 +266,24 @@ impl Component for PgBouncer {
                     "查询客户端口令校验信息的角色",
                 ),
             ));
-            declaration.in_data.insert(meta.secret("lookup-password"));
+            declaration
+                .data_secrets
+                .insert(meta.secret("lookup-password"));
         }
         if let Some(set) = postgres.filter(|set| proxies::password(&set.value, site).is_some()) {
-            let (server, own) = (&set.value, self.reference());
+            let (server, reference) = (&set.value, self.reference());
             match self.pools_transactions() {
-                true => proxies::admit(&mut declaration, server, &own, [proxies::POOL, SQL]),
-                false => {
-                    proxies::observe(&mut declaration, server, EndpointRef::new(&own, PRIMARY))
-                }
+                true => proxies::allow_control_access(
+                    &mut declaration,
+                    server,
+                    &reference,
+                    [proxies::POOL_ENDPOINT, SQL],
+                ),
+                false => proxies::allow_probe_access(
+                    &mut declaration,
+                    server,
+                    EndpointRef::new(&reference, PRIMARY),
+                ),
             }
         }
         if self.has_statistics(site) {
@@ -285,14 +294,14 @@ impl Component for PgBouncer {
             ));
         }
         if site.monitored {
-            let exporter = self.exporter();
+            let exporter = self.exporter_name();
             let (port, origin) = self.exporter_port_or_default().into_parts();
             let ports = [(METRICS.into(), port, origin)];
             let hosts = meta.hosts().iter().copied();
             let members = place_sidecars(meta, site, &exporter, hosts, Size::mib(64), &ports);
             declaration.groups.push(Group {
                 image: Some("pgbouncer-exporter"),
-                ready: Some(Probe {
+                readiness: Some(Probe {
                     port: METRICS.into(),
                     check: Ask::Tcp,
                 }),
@@ -323,7 +332,7 @@ impl Component for PgBouncer {
                 since: "0.8.0",
                 before: "false",
                 after: "true",
-                keep: Cow::Borrowed(".session_mode(false)"),
+                keep_call: Cow::Borrowed(".session_mode(false)"),
                 effect: "each client then keeps its server connection until it disconnects, so clients beyond the pool size wait",
                 needs_consent: true,
             },
@@ -332,7 +341,7 @@ impl Component for PgBouncer {
                 since: "0.8.0",
                 before: "true",
                 after: "false",
-                keep: Cow::Borrowed(".ignore_startup_options(true)"),
+                keep_call: Cow::Borrowed(".ignore_startup_options(true)"),
                 effect: "a client that connects with a setting which PgBouncer cannot pass on, as in `PGOPTIONS`, is then refused",
                 needs_consent: true,
             },
@@ -343,8 +352,8 @@ impl Component for PgBouncer {
         Speaks::Tls
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
-        lower::encrypted(self, lowering)
+    fn encryption_steps(&self, lowering: &Lowering<'_>) -> EncryptionState {
+        lower::encryption_state(self, lowering)
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
@@ -371,7 +380,7 @@ impl Component for PgBouncer {
             format!("**Each address admits {clients} clients.**{english}"),
             format!("**每个地址最多允许 {clients} 个客户端**。{chinese}"),
         );
-        let entrance = PrimaryProxy {
+        let primary_proxy = PrimaryProxy {
             group: name,
             port: SQL,
             server: name,
@@ -379,7 +388,7 @@ impl Component for PgBouncer {
         };
         details
             .client_routes
-            .extend(client_route(&postgres.value, entrance, lowering));
+            .extend(client_route(&postgres.value, primary_proxy, lowering));
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {

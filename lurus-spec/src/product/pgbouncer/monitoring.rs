@@ -4,7 +4,7 @@ use crate::component::Declaration;
 use crate::component::monitoring::{Alert, Dashboard, Metrics, Panel, RuleGroup, Severity, Unit};
 use crate::literal::{Duration, Name};
 use crate::product::pgbouncer::METRICS;
-use crate::product::postgres::monitoring::line;
+use crate::product::postgres::monitoring::time_series_panel;
 
 pub(super) fn declare(name: &Name, exporter: &Name, declaration: &mut Declaration) {
     declaration.metrics.push(Metrics {
@@ -107,37 +107,37 @@ fn dashboard(job: &Name) -> Dashboard {
                 Unit::UpDown,
                 &[("pgbouncer_up{$job}", "{{instance}}")],
             ),
-            line(
+            time_series_panel(
                 "Waiting clients",
                 Unit::Number,
                 "sum by (instance, database) (pgbouncer_pools_client_waiting_connections{$job})",
                 "{{instance}} {{database}}",
             ),
-            line(
+            time_series_panel(
                 "Longest wait",
                 Unit::Seconds,
                 "max by (instance, database) (pgbouncer_pools_client_maxwait_seconds{$job})",
                 "{{instance}} {{database}}",
             ),
-            line(
+            time_series_panel(
                 "Active server connections",
                 Unit::Number,
                 "sum by (instance, database) (pgbouncer_pools_server_active_connections{$job})",
                 "{{instance}} {{database}}",
             ),
-            line(
+            time_series_panel(
                 "Server connections, share of the limit",
                 Unit::Ratio,
                 "pgbouncer_databases_current_connections{$job} / (pgbouncer_databases_max_connections{$job} > 0)",
                 "{{instance}} {{name}}",
             ),
-            line(
+            time_series_panel(
                 "Clients, share of the limit",
                 Unit::Ratio,
                 "pgbouncer_used_clients{$job} / pgbouncer_config_max_client_connections{$job}",
                 "{{instance}}",
             ),
-            line(
+            time_series_panel(
                 "Transactions",
                 Unit::PerSecond,
                 "sum by (instance, database) (rate(pgbouncer_stats_sql_transactions_pooled_total{$job}[5m]))",

@@ -11,8 +11,8 @@ pub(super) fn operations(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Vec<
     let Some(first) = instances.first() else {
         return Vec::new();
     };
-    let (primary, _) = lower::behind(pgbouncer);
-    let primary = past(pgbouncer, lowering, &primary);
+    let (primary, _) = lower::backend_endpoints(pgbouncer);
+    let primary = bypass_address(pgbouncer, lowering, &primary);
     let data = json!({
         "instances": instances,
         "first": first,
@@ -29,20 +29,20 @@ pub(super) fn operations(pgbouncer: &PgBouncer, lowering: &Lowering<'_>) -> Vec<
 }
 
 /// The address where the first instance, and applications on its host, reach the primary without a pool.
-fn past(
+fn bypass_address(
     pgbouncer: &PgBouncer,
     lowering: &Lowering<'_>,
     primary: &EndpointRef,
 ) -> Option<(String, u16)> {
     let name = &pgbouncer.meta.name.value;
-    let peer = match lowering.reached(name, primary)? {
+    let peer = match lowering.resolve_endpoint(name, primary)? {
         ResolvedEndpoint::Colocated { group, port } => {
-            let own = lowering.members(name).first()?;
+            let first_instance = lowering.members(name).first()?;
             let members = lowering.members(group).iter();
-            let beside = members
+            let colocated = members
                 .zip(lowering.peers(group, port))
-                .find(|(member, _)| member.host == own.host);
-            beside?.1
+                .find(|(member, _)| member.host == first_instance.host);
+            colocated?.1
         }
         ResolvedEndpoint::Members(peers) => peers.into_iter().next()?,
         ResolvedEndpoint::Role { address, port } => return Some((address, port.get())),

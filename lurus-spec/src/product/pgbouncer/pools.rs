@@ -28,13 +28,13 @@ pub(super) struct Pools {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct SharedConnections {
     /// The most that the instance opens for one user.
-    pub(super) each: u32,
+    pub(super) per_user: u32,
     /// For all users.
-    all: u32,
+    total: u32,
 }
 
 /// Connections for looking up passwords: to each database, or to one of them if all share their connections.
-const FOR_LOOKUPS: u32 = 1;
+const LOOKUP_CONNECTIONS: u32 = 1;
 
 /// The server whose connections all instances share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,7 +48,7 @@ pub(super) struct Server {
     /// Users who log in through a pool.
     pub(super) users: u32,
     /// Whether it has databases that nobody describes.
-    pub(super) open_ended: bool,
+    pub(super) has_undescribed_databases: bool,
 }
 
 impl Server {
@@ -58,16 +58,16 @@ impl Server {
         Self {
             connections,
             shares: count(shares),
-            databases: count(endpoint.inside.len()),
+            databases: count(endpoint.resource_names.len()),
             users: count(endpoint.logins.len()).saturating_add(1),
-            open_ended: endpoint.open_ended,
+            has_undescribed_databases: endpoint.allows_other_names,
         }
     }
 
     /// The most that an instance may open for each user, if these are its connections for writes and for reads.
-    pub(super) fn for_each_user(&self, write: u32, read: u32) -> u32 {
+    pub(super) fn per_user_limit(&self, write: u32, read: u32) -> u32 {
         // Any of them may be for writes, and any for reads.
-        write.min(read).saturating_sub(FOR_LOOKUPS) / self.users.max(1)
+        write.min(read).saturating_sub(LOOKUP_CONNECTIONS) / self.users.max(1)
     }
 }
 
@@ -75,33 +75,33 @@ impl Pools {
     /// The most connections that a pool opens if it normally opens `size`.
     pub(super) fn max_connections(&self, size: u32) -> u32 {
         size.saturating_add(self.reserve)
-            .saturating_add(FOR_LOOKUPS)
+            .saturating_add(LOOKUP_CONNECTIONS)
     }
 
     /// The most connections that one instance opens for writes, including those that it leaves free for others.
-    pub(super) fn writes(&self) -> u32 {
-        self.within(self.write).saturating_add(self.direct)
+    pub(super) fn max_writes(&self) -> u32 {
+        self.max_for_size(self.write).saturating_add(self.direct)
     }
 
     /// The most connections that one instance opens for reads.
-    pub(super) fn reads(&self) -> u32 {
-        self.within(self.read)
+    pub(super) fn max_reads(&self) -> u32 {
+        self.max_for_size(self.read)
     }
 
     /// The most connections that one instance opens at a time, including those that it leaves free for others.
-    pub(super) fn all(&self) -> u32 {
-        let all = self.writes().saturating_add(self.reads());
+    pub(super) fn max_total(&self) -> u32 {
+        let all = self.max_writes().saturating_add(self.max_reads());
         self.shared.map_or(all, |shared| {
-            let shared = shared.all.saturating_add(FOR_LOOKUPS);
+            let shared = shared.total.saturating_add(LOOKUP_CONNECTIONS);
             all.min(shared.saturating_add(self.direct))
         })
     }
 
     /// The most connections of all pools of this size.
-    fn within(&self, size: u32) -> u32 {
+    fn max_for_size(&self, size: u32) -> u32 {
         match self.shared {
             None => self.databases.saturating_mul(self.max_connections(size)),
-            Some(shared) => shared.all.saturating_add(FOR_LOOKUPS),
+            Some(shared) => shared.total.saturating_add(LOOKUP_CONNECTIONS),
         }
     }
 }
@@ -117,17 +117,21 @@ impl PgBouncer {
         let writes = writes.saturating_sub(direct);
         let fitting = |connections: u32| {
             let each = connections / server.databases.max(1);
-            each.saturating_sub(reserve).saturating_sub(FOR_LOOKUPS)
+            each.saturating_sub(reserve)
+                .saturating_sub(LOOKUP_CONNECTIONS)
         };
         let is_sized = self.pool_size.is_some() || self.read_pool_size.is_some();
         let is_tight = !is_sized && (fitting(writes) == 0 || fitting(reads) == 0);
-        let needed = (is_tight || server.open_ended).then(|| server.for_each_user(writes, reads));
+        let needed = (is_tight || server.has_undescribed_databases)
+            .then(|| server.per_user_limit(writes, reads));
         let declared = self.max_connections.as_ref().map(|set| set.value);
         let shared = declared.or(needed).filter(|each| *each > 0);
         let size = |declared: &Option<Setting<u32>>, connections: u32| {
             // So that one busy database leaves something to the others.
-            let usual = shared.map_or_else(|| fitting(connections), |each| each.div_ceil(4));
-            declared.as_ref().map_or(usual.max(1), |set| set.value)
+            let default_size = shared.map_or_else(|| fitting(connections), |each| each.div_ceil(4));
+            declared
+                .as_ref()
+                .map_or(default_size.max(1), |set| set.value)
         };
         Pools {
             databases: server.databases,
@@ -136,8 +140,8 @@ impl PgBouncer {
             reserve,
             direct,
             shared: shared.map(|each| SharedConnections {
-                each,
-                all: each.saturating_mul(server.users),
+                per_user: each,
+                total: each.saturating_mul(server.users),
             }),
         }
     }

@@ -1,7 +1,7 @@
 //! Tests of PgBouncer.
 
 use crate::component::Cluster;
-use crate::fixture::{NODES, SIX, cluster, cluster_of_six, codes, file};
+use crate::fixture::{NODES, SIX_NODES, cluster, cluster_of_six, codes, file};
 use crate::model::{Described as _, HostRef};
 use crate::product::etcd::Etcd;
 use crate::product::haproxy::HaProxy;
@@ -30,7 +30,7 @@ fn the_templates_read_what_they_are_given() {
 }
 
 /// PostgreSQL and its balancer on three hosts, and what a test pools it with.
-fn pooled(
+fn pooled_cluster(
     mut cluster: Cluster,
     postgres: impl FnOnce(Patroni) -> Patroni,
     balancer: HaProxy,
@@ -44,7 +44,7 @@ fn pooled(
     cluster
 }
 
-fn two(pg: Patroni) -> Patroni {
+fn two_databases(pg: Patroni) -> Patroni {
     pg.database("orders").database("users")
 }
 
@@ -56,21 +56,21 @@ fn pgbouncer() -> PgBouncer {
     PgBouncer::new("pgbouncer").on(NODES)
 }
 
-fn three(pooler: PgBouncer) -> Cluster {
-    pooled(cluster(), two, haproxy(), pooler)
+fn with_pooler(pooler: PgBouncer) -> Cluster {
+    pooled_cluster(cluster(), two_databases, haproxy(), pooler)
 }
 
-fn on(postgres: impl FnOnce(Patroni) -> Patroni) -> Cluster {
-    pooled(cluster(), postgres, haproxy(), pgbouncer())
+fn with_postgres(postgres: impl FnOnce(Patroni) -> Patroni) -> Cluster {
+    pooled_cluster(cluster(), postgres, haproxy(), pgbouncer())
 }
 
 #[test]
 fn derived_pools_fit_wherever_they_are_placed() {
-    assert!(codes(&three(pgbouncer())).is_empty());
+    assert!(codes(&with_pooler(pgbouncer())).is_empty());
     let on = |hosts: &[HostRef], databases: usize| {
         let names = (0..databases).map(|n| format!("db{n}"));
         let pooler = PgBouncer::new("pgbouncer").on(hosts.iter().copied());
-        codes(&pooled(
+        codes(&pooled_cluster(
             cluster_of_six(),
             |pg| names.fold(pg, |pg, name| pg.database(name.as_str())),
             haproxy(),
@@ -81,16 +81,20 @@ fn derived_pools_fit_wherever_they_are_placed() {
     let fits = |hosts, databases| on(hosts, databases).iter().all(|it| it == "warning L0418");
     for databases in 1..=2 {
         for hosts in 1..=6 {
-            assert!(fits(&SIX[..hosts], databases), "{databases} on {hosts}");
+            assert!(
+                fits(&SIX_NODES[..hosts], databases),
+                "{databases} on {hosts}"
+            );
         }
-        assert!(fits(&SIX[3..], databases), "{databases} elsewhere");
+        assert!(fits(&SIX_NODES[3..], databases), "{databases} elsewhere");
     }
 }
 
 #[test]
 fn a_pool_larger_than_the_server_allows_is_refused() {
     // 182 connections for clients, 40 for writes and 20 for reads through each balancer; 4 of the 40 are for others.
-    let sizes = |write: u32, read: u32| three(pgbouncer().pool_size(write).read_pool_size(read));
+    let sizes =
+        |write: u32, read: u32| with_pooler(pgbouncer().pool_size(write).read_pool_size(read));
     assert!(codes(&sizes(15, 7)).is_empty());
     // What lies between counts, too.
     let narrow = haproxy().write_connections(10).read_connections(10);
@@ -98,22 +102,22 @@ fn a_pool_larger_than_the_server_allows_is_refused() {
         sizes(16, 7),
         sizes(15, 8),
         sizes(500, 7),
-        three(pgbouncer().pool_size(15).reserve(3)),
-        three(pgbouncer().pool_size(15).direct_connections(5)),
-        pooled(cluster(), two, narrow, pgbouncer()),
+        with_pooler(pgbouncer().pool_size(15).reserve(3)),
+        with_pooler(pgbouncer().pool_size(15).direct_connections(5)),
+        pooled_cluster(cluster(), two_databases, narrow, pgbouncer()),
     ];
     assert_eq!(refused.map(|it| codes(&it)), [["error L0506"]; 6]);
 }
 
 #[test]
 fn what_a_finding_says_to_type_mends_it() {
-    let report = crate::check::check(&three(pgbouncer().pool_size(500))).unwrap_err();
+    let report = crate::check::check(&with_pooler(pgbouncer().pool_size(500))).unwrap_err();
     let help = report.iter().next().unwrap().help.clone().unwrap();
     assert!(
         help.contains("`.pool_size(15)` and `.read_pool_size(7)`"),
         "{help}"
     );
-    let small = on(|pg| two(pg).max_connections(40));
+    let small = with_postgres(|pg| two_databases(pg).max_connections(40));
     assert_eq!(codes(&small), ["error L0506"]);
 }
 
@@ -126,7 +130,7 @@ fn many_databases_share_their_connections() {
             let pg = names.iter().fold(pg, |pg, name| pg.database(name.as_str()));
             pg.max_connections(300).memory("8GiB")
         };
-        pooled(cluster(), many, haproxy(), pooler)
+        pooled_cluster(cluster(), many, haproxy(), pooler)
     };
     let read = |cluster: &Cluster| {
         let ini = "hosts/node-1/config/pgbouncer-1/pgbouncer/pgbouncer.ini";
@@ -156,9 +160,9 @@ fn many_databases_share_their_connections() {
 
 #[test]
 fn undescribed_databases_are_reached() {
-    let maker = |pg: Patroni| two(pg).user(SqlUser::new("app").creates_databases());
+    let maker = |pg: Patroni| two_databases(pg).user(SqlUser::new("app").creates_databases());
     let ini = file(
-        &on(maker),
+        &with_postgres(maker),
         "hosts/node-1/config/pgbouncer-1/pgbouncer/pgbouncer.ini",
     );
     assert!(ini.contains("\n* = host="), "{ini}");
@@ -169,8 +173,11 @@ fn undescribed_databases_are_reached() {
 /// `L0102` reports the name, and nothing is missing besides.
 #[test]
 fn a_refused_name_is_the_only_finding() {
-    assert_eq!(codes(&on(|pg| pg.database("my app"))), ["error L0102"]);
-    assert_eq!(codes(&on(|pg| pg)), ["error L0411"]);
+    assert_eq!(
+        codes(&with_postgres(|pg| pg.database("my app"))),
+        ["error L0102"]
+    );
+    assert_eq!(codes(&with_postgres(|pg| pg)), ["error L0411"]);
 }
 
 #[test]
@@ -180,11 +187,11 @@ fn sizes_are_shares_of_what_the_server_has() {
         shares: 3,
         databases: 2,
         users: 1,
-        open_ended: false,
+        has_undescribed_databases: false,
     };
     let pools = pgbouncer().pools(server);
     assert_eq!((pools.write, pools.read), (15, 7));
-    assert_eq!((pools.writes(), pools.reads()), (40, 20));
+    assert_eq!((pools.max_writes(), pools.max_reads()), (40, 20));
     assert_eq!(pools.max_connections(5), 8);
     let none = Server {
         connections: 0,
@@ -196,7 +203,7 @@ fn sizes_are_shares_of_what_the_server_has() {
 
 #[test]
 fn clients_ask_for_writes_and_for_reads() {
-    let cluster = three(pgbouncer());
+    let cluster = with_pooler(pgbouncer());
     let pool = pgbouncer().reference();
     let read = |value| resolved(&cluster, "local", "haproxy", &value);
     // The password is the database's, the way is the pool's.
@@ -211,9 +218,9 @@ fn clients_ask_for_writes_and_for_reads() {
 fn the_database_knows_the_pool_only_where_there_is_one() {
     let folder = "hosts/node-1/config/pg-1/patroni";
     let described = format!("{folder}/contents.json");
-    let with = file(&three(pgbouncer()), &described);
+    let with = file(&with_pooler(pgbouncer()), &described);
     assert_eq!(with.matches("\"pooler\": \"pgbouncer\"").count(), 2);
-    let member = file(&three(pgbouncer()), &format!("{folder}/member.sh"));
+    let member = file(&with_pooler(pgbouncer()), &format!("{folder}/member.sh"));
     assert!(member.contains("pgbouncer ROLE_POOLER_PASSWORD"));
     let mut cluster = cluster();
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
@@ -225,9 +232,9 @@ fn the_database_knows_the_pool_only_where_there_is_one() {
 #[test]
 fn a_user_with_a_limit_has_a_share_of_it_in_each_instance() {
     let limited = |connections: u32| {
-        on(|pg| {
+        with_postgres(|pg| {
             let user = SqlUser::new("reporting").reads("orders");
-            two(pg).user(user.connections(connections))
+            two_databases(pg).user(user.connections(connections))
         })
     };
     let ini = "hosts/node-1/config/pgbouncer-1/pgbouncer/pgbouncer.ini";
@@ -249,15 +256,18 @@ fn a_user_with_a_limit_has_a_share_of_it_in_each_instance() {
 
 #[test]
 fn two_names_for_one_thing_are_refused() {
-    let taken = on(|pg| two(pg).database("orders_ro"));
+    let taken = with_postgres(|pg| two_databases(pg).database("orders_ro"));
     assert_eq!(codes(&taken), ["error L0411"]);
-    assert!(codes(&on(|pg| two(pg).database("stock_ro"))).is_empty());
+    assert!(codes(&with_postgres(|pg| two_databases(pg).database("stock_ro"))).is_empty());
 }
 
 #[test]
 fn idle_connections_are_closed_from_the_right_end() {
-    let times =
-        |idle: &str, wait: &str| codes(&three(pgbouncer().idle_timeout(idle).wait_timeout(wait)));
+    let times = |idle: &str, wait: &str| {
+        codes(&with_pooler(
+            pgbouncer().idle_timeout(idle).wait_timeout(wait),
+        ))
+    };
     assert!(times("29m", "1s").is_empty());
     assert_eq!(times("30m", "1s"), ["error L0605"]);
     assert_eq!(times("10m", "0s"), ["error L0605"]);
@@ -267,8 +277,8 @@ fn idle_connections_are_closed_from_the_right_end() {
 #[test]
 fn the_server_must_not_close_idle_connections_first() {
     let found = |limit: &'static str, pooler: PgBouncer| {
-        let limited = |pg| two(pg).parameter("idle_session_timeout", limit);
-        codes(&pooled(
+        let limited = |pg| two_databases(pg).parameter("idle_session_timeout", limit);
+        codes(&pooled_cluster(
             cluster(),
             limited,
             HaProxy::new("haproxy").on(NODES),

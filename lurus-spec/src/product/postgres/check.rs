@@ -12,12 +12,13 @@ mod unused;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::{Check, Rule, Value, View, at_each, did_you_mean, name_of};
+use crate::component::{Check, Rule, Value, View, did_you_mean, label_origins, name_of};
 use crate::literal::{Duration, Name};
 use crate::model::{Refused, Setting};
 use crate::product::postgres::citus::{self, Citus};
 use crate::product::postgres::common::extensions::{
-    CRON, Source, in_package, known, source, source_of_library, too_old,
+    CRON_EXTENSION, Source, extension_in_package, known_extensions, source, source_of_library,
+    unmet_min_version,
 };
 use crate::product::postgres::common::image::CITUS;
 use crate::product::postgres::common::parameters::find_any;
@@ -29,22 +30,22 @@ use crate::report::{Origin, Report, nearest};
 
 /// The rules of this family: those of what is in a database, those of members, and those of each scheme.
 pub(in crate::product) const RULES: &[Rule] = &[
-    ONCE,
-    USED,
-    NAMED,
-    LIBRARY,
-    REQUESTED,
-    databases::POSSIBLE,
-    parameters::KNOWN,
+    UNIQUE_NAMES,
+    USER_HAS_ACCESS,
+    KNOWN_REFERENCES,
+    EXTENSIONS_INSTALLED,
+    CONNECTION_USERS,
+    databases::VALID_DATABASE_OPTIONS,
+    parameters::KNOWN_PARAMETERS,
     parameters::MANAGED_PARAMETERS,
-    parameters::RISKY,
-    parameters::FATAL,
+    parameters::RISKY_VALUES,
+    parameters::FATAL_VALUES,
     memory::MEMORY,
-    unused::UNUSED,
+    unused::UNUSED_RESOURCES,
     elected::MEMBERS,
-    elected::STORE,
+    elected::ONE_DCS,
     elected::TIMING,
-    elected::STORE_TIMING,
+    elected::DCS_TIMING,
     elected::VERSIONS,
     super::common::python_check::LOCKED,
     patroni::ACCESS,
@@ -54,11 +55,11 @@ pub(in crate::product) const RULES: &[Rule] = &[
     patroni::COMPATIBLE,
     citus::GROUPS,
     citus::ONE_DATABASE,
-    streaming::HOLDER,
+    streaming::PRIMARY_HOST,
     managed::NO_PLACEMENT,
 ];
 
-const ONCE: Rule = Rule {
+const UNIQUE_NAMES: Rule = Rule {
     code: "L1401",
     ensures: "Ensure each PostgreSQL database and user is described once, and each database has one owner.",
     explain: r#"`.role("app")` names the one role that applications log in with. Every other login is a user, with privileges
@@ -74,10 +75,10 @@ database is described twice, it is unclear which description applies.
 To configure the application role, for example its connection limit, describe a user of the same name. It cannot be a
 group, because a group cannot log in."#,
     source: "the meaning of a description",
-    check: Check::Described(once),
+    check: Check::Described(check_unique_names),
 };
 
-const USED: Rule = Rule {
+const USER_HAS_ACCESS: Rule = Rule {
     code: "L1402",
     ensures: "Ensure each PostgreSQL user has access to a database.",
     explain: r#"`pg_hba.conf` has a line for each user and the databases it may use. A user without a database cannot log in
@@ -89,10 +90,10 @@ group's privileges: `.member_of("analysts")`. A replication user, such as Barman
 
 A user with `.connections(0)` cannot log in either. That is a warning, because it may be intended."#,
     source: "PostgreSQL, pg_hba.conf: a connection that no line allows is refused",
-    check: Check::Described(used),
+    check: Check::Described(check_user_access),
 };
 
-const NAMED: Rule = Rule {
+const KNOWN_REFERENCES: Rule = Rule {
     code: "L1403",
     ensures: "Ensure privileges, owners and groups name databases and users that are described.",
     explain: r"Privileges cannot be granted on a missing database, and a missing user cannot own a database. The members
@@ -100,10 +101,10 @@ would retry forever, and the user would never get the privileges that the descri
 
 Two groups cannot be members of each other.",
     source: "PostgreSQL, GRANT and ALTER DATABASE: both names must exist",
-    check: Check::Described(named),
+    check: Check::Described(check_references),
 };
 
-const LIBRARY: Rule = Rule {
+const EXTENSIONS_INSTALLED: Rule = Rule {
     code: "L1404",
     ensures: "Ensure the PostgreSQL image has the extensions that are described.",
     explain: r#"The official image has the contrib extensions, such as `pgcrypto` and `pg_stat_statements`. Others need a package.
@@ -134,10 +135,10 @@ and one of a managed service, such as `rds.force_ssl`, does nothing at all.
 For any other extension, build an image of your own, and name it with `.image(…)`. This rule does not check components
 with such an image."#,
     source: "PostgreSQL, CREATE EXTENSION: its files must be on each member",
-    check: Check::Described(library),
+    check: Check::Described(check_extensions),
 };
 
-const REQUESTED: Rule = Rule {
+const CONNECTION_USERS: Rule = Rule {
     code: "L1405",
     ensures: "Ensure connection strings name users that may use the database.",
     explain: r#"`pg.primary().user("reporting").dsn("orders")` is the connection string of a described user. If there is no such user, or if it
@@ -171,7 +172,7 @@ pub(in crate::product) fn idle_limit(view: &View<'_>, name: &Name) -> Option<Set
     let set = server
         .parameters
         .iter()
-        .rfind(|set| set.value.is(PARAMETER))?;
+        .rfind(|set| set.value.has_name(PARAMETER))?;
     let time = find_any(PARAMETER)?.time(set.value.value.as_str())?;
     Some(Setting::new(time, set.origin.clone()))
 }
@@ -184,8 +185,8 @@ pub(in crate::product) fn missing_owner(
     users: &[Option<&str>],
     databases: &[&str],
 ) -> Option<(String, String)> {
-    let mut own = servers(view).into_iter().filter(|it| it.image.is_some());
-    let contents = own
+    let mut self_hosted = servers(view).into_iter().filter(|it| it.image.is_some());
+    let contents = self_hosted
         .find(|it| it.contents.meta.name.value == *name)?
         .contents;
     let users = users
@@ -197,14 +198,15 @@ pub(in crate::product) fn missing_owner(
         .flat_map(|user| contents.groups_of(user))
         .collect();
     let described = contents.databases.iter().map(|set| &set.value);
-    let mut asked =
+    let mut requested =
         described.filter(|it| databases.is_empty() || databases.contains(&it.name.as_str()));
-    let first = asked.clone().next()?;
+    let first = requested.clone().next()?;
     let creates = users
         .iter()
         .filter_map(|user| contents.user(user))
         .any(|user| user.creates_databases);
-    let may_own = users.is_empty() || creates || asked.any(|it| roles.contains(contents.owner(it)));
+    let may_own =
+        users.is_empty() || creates || requested.any(|it| roles.contains(contents.owner(it)));
     (!may_own).then(|| (first.name.to_string(), contents.owner(first).to_string()))
 }
 
@@ -213,7 +215,7 @@ fn has_name(refused: &[Refused]) -> bool {
     refused.iter().all(|refused| refused.option != "new")
 }
 
-fn once(view: &View<'_>, report: &mut Report) {
+fn check_unique_names(view: &View<'_>, report: &mut Report) {
     for server in servers(view) {
         let Contents {
             meta,
@@ -226,7 +228,7 @@ fn once(view: &View<'_>, report: &mut Report) {
             && let Some(first) = server.roles.iter().find(|one| one.value != last.value)
         {
             report.push(
-                ONCE.error(format!(
+                UNIQUE_NAMES.error(format!(
                     "applications log in to `{component}` as `{}`, and not as `{}`",
                     last.value, first.value
                 ))
@@ -242,13 +244,14 @@ fn once(view: &View<'_>, report: &mut Report) {
         let mut groups = users.iter().filter(|set| set.value.is_group);
         if let Some(group) = groups.find(|set| set.value.name == *role) {
             report.push(
-                ONCE.error(format!(
-                    "applications log in to `{component}` as `{role}`, which is a group"
-                ))
-                .primary(group.origin.clone(), "a group cannot log in")
-                .help(format!(
-                    "write `SqlUser::new(\"{role}\")`, or give the group another name"
-                )),
+                UNIQUE_NAMES
+                    .error(format!(
+                        "applications log in to `{component}` as `{role}`, which is a group"
+                    ))
+                    .primary(group.origin.clone(), "a group cannot log in")
+                    .help(format!(
+                        "write `SqlUser::new(\"{role}\")`, or give the group another name"
+                    )),
             );
         }
         let all_databases = databases.iter().filter(|set| has_name(&set.value.refused));
@@ -261,11 +264,11 @@ fn once(view: &View<'_>, report: &mut Report) {
         }
         places.retain(|_, places| places.len() > 1);
         for ((what, name), places) in places {
-            let finding = ONCE.error(format!(
+            let finding = UNIQUE_NAMES.error(format!(
                 "{what} `{name}` of `{component}` is described twice"
             ));
             let places = places.into_iter().map(|origin| (origin, "here".to_owned()));
-            report.push(at_each(finding, places).help("merge the two descriptions"));
+            report.push(label_origins(finding, places).help("merge the two descriptions"));
         }
         for database in databases.iter().map(|set| &set.value) {
             if let [_, _, ..] = database.owners[..] {
@@ -276,7 +279,7 @@ fn once(view: &View<'_>, report: &mut Report) {
                 let owners = database.owners.iter();
                 let owners = owners.map(|set| (&set.origin, set.value.to_string()));
                 report.push(
-                    at_each(ONCE.error(title), owners).help(
+                    label_origins(UNIQUE_NAMES.error(title), owners).help(
                         "make a group with `SqlUser::group(…)` the owner, with both as members",
                     ),
                 );
@@ -285,7 +288,7 @@ fn once(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn used(view: &View<'_>, report: &mut Report) {
+fn check_user_access(view: &View<'_>, report: &mut Report) {
     for server in servers(view) {
         let contents = &server.contents;
         let component = &contents.meta.name.value;
@@ -299,41 +302,44 @@ fn used(view: &View<'_>, report: &mut Report) {
             if value.connections == Some(0) && !value.is_group {
                 report.push(
                     // It may be meant, to lock somebody out for a while.
-                    USED.warning(format!(
-                        "user `{}` can never log in to `{component}`",
-                        value.name
-                    ))
-                    .primary(origin.clone(), "is allowed 0 connections")
-                    .help("write at least `.connections(1)`, or remove the user"),
+                    USER_HAS_ACCESS
+                        .warning(format!(
+                            "user `{}` can never log in to `{component}`",
+                            value.name
+                        ))
+                        .primary(origin.clone(), "is allowed 0 connections")
+                        .help("write at least `.connections(1)`, or remove the user"),
                 );
             }
             // Another rule reports databases and groups that do not exist: most are misspelt.
-            let mut named = value.databases();
-            let is_misspelt = named.any(|set| !databases.contains(&set.value.to_string()))
+            let mut named_databases = value.databases();
+            let is_misspelt = named_databases
+                .any(|set| !databases.contains(&set.value.to_string()))
                 || value
                     .member_of
                     .iter()
                     .any(|set| contents.user(&set.value).is_none());
             let has_use = value.replicates || value.creates_databases;
-            if !is_misspelt && !has_use && contents.used_by(&value.name).is_empty() {
+            if !is_misspelt && !has_use && contents.databases_used_by(&value.name).is_empty() {
                 let what = if value.is_group { "group" } else { "user" };
                 let name = &value.name;
                 let database = databases.first().map_or("…", String::as_str);
                 report.push(
-                    USED.error(format!(
-                        "{what} `{name}` has no access to any database of `{component}`"
-                    ))
-                    .primary(origin.clone(), "has no privileges")
-                    .help(format!(
-                        "add `.reads(\"{database}\")` or `.writes(\"{database}\")` to it"
-                    )),
+                    USER_HAS_ACCESS
+                        .error(format!(
+                            "{what} `{name}` has no access to any database of `{component}`"
+                        ))
+                        .primary(origin.clone(), "has no privileges")
+                        .help(format!(
+                            "add `.reads(\"{database}\")` or `.writes(\"{database}\")` to it"
+                        )),
                 );
             }
         }
     }
 }
 
-fn named(view: &View<'_>, report: &mut Report) {
+fn check_references(view: &View<'_>, report: &mut Report) {
     for server in servers(view) {
         let contents = &server.contents;
         let component = &contents.meta.name.value;
@@ -346,7 +352,7 @@ fn named(view: &View<'_>, report: &mut Report) {
             }
             let otherwise = format!("describe it with `.{what}(…)`");
             report.push(
-                NAMED
+                KNOWN_REFERENCES
                     .error(format!("`{component}` has no {what} `{}`", set.value))
                     .primary(set.origin.clone(), "named here")
                     .help(did_you_mean(
@@ -382,7 +388,7 @@ fn named(view: &View<'_>, report: &mut Report) {
                         )
                     };
                     report.push(
-                        NAMED
+                        KNOWN_REFERENCES
                             .error(title)
                             .primary(set.origin.clone(), "makes the membership circular")
                             .help("remove one of the memberships"),
@@ -394,11 +400,11 @@ fn named(view: &View<'_>, report: &mut Report) {
 }
 
 /// Reports each further database with the extension that a server has only once.
-fn in_one_database(contents: &Contents<'_>, report: &mut Report) {
+fn check_single_database_extension(contents: &Contents<'_>, report: &mut Report) {
     let databases = contents.databases.iter().map(|set| &set.value);
     let mut places = databases.filter_map(|database| {
         let mut extensions = database.extensions.iter();
-        let set = extensions.find(|set| set.value.as_str() == CRON)?;
+        let set = extensions.find(|set| set.value.as_str() == CRON_EXTENSION)?;
         Some((&database.name, &set.origin))
     });
     let Some((first, its_origin)) = places.next() else {
@@ -408,9 +414,9 @@ fn in_one_database(contents: &Contents<'_>, report: &mut Report) {
     for (name, origin) in places.filter(|(name, _)| *name != first) {
         let component = &contents.meta.name.value;
         report.push(
-            LIBRARY
+            EXTENSIONS_INSTALLED
                 .error(format!(
-                    "`{component}` can have {CRON} in one database only"
+                    "`{component}` can have {CRON_EXTENSION} in one database only"
                 ))
                 .primary(origin.clone(), format!("`{name}` is the second one"))
                 .secondary(its_origin.clone(), format!("`{first}` has it"))
@@ -421,14 +427,14 @@ fn in_one_database(contents: &Contents<'_>, report: &mut Report) {
     }
 }
 
-fn library(view: &View<'_>, report: &mut Report) {
-    super::citus::check_images(&LIBRARY, view, report);
+fn check_extensions(view: &View<'_>, report: &mut Report) {
+    super::citus::check_images(&EXTENSIONS_INSTALLED, view, report);
     for server in servers(view) {
-        in_one_database(&server.contents, report);
+        check_single_database_extension(&server.contents, report);
         if server.image.is_some() {
-            libraries::unloaded(&LIBRARY, &server, report);
-            libraries::check_load_order(&LIBRARY, &server, report);
-            libraries::of_providers(&LIBRARY, &server, report);
+            libraries::check_unloaded_libraries(&EXTENSIONS_INSTALLED, &server, report);
+            libraries::check_load_order(&EXTENSIONS_INSTALLED, &server, report);
+            libraries::check_provider_parameters(&EXTENSIONS_INSTALLED, &server, report);
         }
         let meta = server.contents.meta;
         let component = &meta.name.value;
@@ -447,17 +453,17 @@ fn library(view: &View<'_>, report: &mut Report) {
         let libraries = settings::named_libraries(server.parameters);
         // Its image has its own.
         let libraries =
-            libraries.filter(|(name, _)| image != CITUS.built || !name.starts_with("citus"));
+            libraries.filter(|(name, _)| image != CITUS.built_image || !name.starts_with("citus"));
         let libraries =
             libraries.map(|(name, origin)| ("library", name, source_of_library(name), origin));
         let mut reported = BTreeSet::new();
         for (what, name, source, origin) in extensions.chain(libraries) {
             let without = pin
                 .zip(major)
-                .and_then(|(pin, major)| too_old(name, &pin.image, major));
+                .and_then(|(pin, major)| unmet_min_version(name, &pin.image, major));
             if let Some((old, first)) = without {
                 report.push(
-                    LIBRARY
+                    EXTENSIONS_INSTALLED
                         .error(format!("PostgreSQL {old} has no {what} `{name}`"))
                         .primary(origin.clone(), format!("needs PostgreSQL {first}"))
                         .help("upgrade PostgreSQL first, or name an image that has it, with `.image(images::…)`"),
@@ -465,21 +471,21 @@ fn library(view: &View<'_>, report: &mut Report) {
                 continue;
             }
             let package = match source {
-                Some(Source::Included) => continue,
+                Some(Source::Bundled) => continue,
                 Some(Source::Packaged(package)) => package,
                 None => {
-                    let help = match in_package(name) {
+                    let help = match extension_in_package(name) {
                         Some(meant) => {
                             format!("`{name}` is the name of the package: write `{meant}`")
                         }
                         None => did_you_mean(
                             name,
-                            known(),
+                            known_extensions(),
                             "name an image that has it, with `.image(images::…)`",
                         ),
                     };
                     report.push(
-                        LIBRARY
+                        EXTENSIONS_INSTALLED
                             .error(format!("no package with {what} `{name}` is known"))
                             .primary(origin.clone(), "not in the image that is built")
                             .help(help),
@@ -488,13 +494,13 @@ fn library(view: &View<'_>, report: &mut Report) {
                 }
             };
             // Another rule reports images that are not pinned.
-            let Some(pin) = pin.filter(|_| reported.insert(package.mark)) else {
+            let Some(pin) = pin.filter(|_| reported.insert(package.tag_marker)) else {
                 continue;
             };
-            if let Some(part) = package.unpinned(&pin.image) {
-                let mark = package.mark;
+            if let Some(part) = package.unpinned_tag_part(&pin.image) {
+                let mark = package.tag_marker;
                 report.push(
-                    LIBRARY
+                    EXTENSIONS_INSTALLED
                         .error(format!("the image of `{component}` does not pin the release of `{name}`"))
                         .primary(pin.origin.clone(), "a later build installs another release")
                         .secondary(origin.clone(), "only works with the same release on all members")
@@ -503,10 +509,10 @@ fn library(view: &View<'_>, report: &mut Report) {
                         )),
                 );
             }
-            if package.is_in(&pin.image) {
+            if package.is_in_image(&pin.image) {
                 continue;
             }
-            let (image, mark) = (pin.image.without_digest(), package.mark);
+            let (image, mark) = (pin.image.without_digest(), package.tag_marker);
             let mut parts = pin.image.tag().split('-');
             let (label, wanted) = match parts.find(|part| nearest(part, [mark]).is_some()) {
                 Some(mistyped) => (
@@ -521,7 +527,7 @@ fn library(view: &View<'_>, report: &mut Report) {
                 ),
             };
             report.push(
-                LIBRARY
+                EXTENSIONS_INSTALLED
                     .error(format!("the image of `{component}` has no {what} `{name}`"))
                     .primary(origin.clone(), "needs a package")
                     .secondary(pin.origin.clone(), label)
@@ -545,17 +551,17 @@ fn check_requested(view: &View<'_>, report: &mut Report) {
             else {
                 continue;
             };
-            let behind = found.behind.as_ref().unwrap_or(endpoint);
+            let backend = found.backend.as_ref().unwrap_or(endpoint);
             let mut all = servers.iter();
             let Some(described) =
-                all.find(|known| known.contents.meta.name.value == behind.component)
+                all.find(|known| known.contents.meta.name.value == backend.component)
             else {
                 continue;
             };
             let contents = &described.contents;
             let is_outside = described.image.is_none();
-            let (name, server) = (name_of(*component), &behind.component);
-            let users = contents.others().map(|user| &user.name);
+            let (name, server) = (name_of(*component), &backend.component);
+            let users = contents.other_users().map(|user| &user.name);
             let users: Vec<&SqlName> = users.chain([&contents.role]).collect();
             let known = users.iter().find(|known| known.as_str() == user);
             let (title, help) = match known {
@@ -568,10 +574,10 @@ fn check_requested(view: &View<'_>, report: &mut Report) {
                     )
                 }
                 Some(known) => {
-                    let used = contents.used_by(known);
-                    let is_there = contents.databases().iter().any(|has| has == database);
+                    let used = contents.databases_used_by(known);
+                    let exists = contents.databases().iter().any(|has| has == database);
                     // Nobody knows here what somebody may do at a service.
-                    if is_outside || !is_there || used.iter().any(|used| used == database) {
+                    if is_outside || !exists || used.iter().any(|used| used == database) {
                         continue;
                     }
                     (
@@ -582,7 +588,7 @@ fn check_requested(view: &View<'_>, report: &mut Report) {
                     )
                 }
             };
-            let finding = REQUESTED.error(title);
+            let finding = CONNECTION_USERS.error(title);
             report.push(finding.primary(origin.clone(), "this login").help(help));
         }
     }

@@ -35,18 +35,18 @@ pub(in crate::product) fn client_route(
         .filter(|_| lowering.is_on_hosts())?;
     let login = primary.login.as_ref()?;
     // Other databases may belong to other users.
-    let mut components = lowering.site.described.components.iter();
-    let own = components.find(|own| own.meta().name.value == *postgres.name())?;
-    let access = own.client_access(lowering).into_iter().next()?;
+    let mut components = lowering.site.description.components.iter();
+    let component = components.find(|component| component.meta().name.value == *postgres.name())?;
+    let access = component.client_access(lowering).into_iter().next()?;
     let Node::Str(database) = access.entry.get("database")? else {
         return None;
     };
-    let (store, cluster) = (postgres.name(), &lowering.site.described.name.value);
+    let (store, cluster) = (postgres.name(), &lowering.site.description.name.value);
     let title = Words::new(
         format!("{store} through {group}"),
         format!("经由 {group} 连接 {store}"),
     );
-    let networks = lowering.outside_sources(group, port);
+    let networks = lowering.external_sources(group, port);
     let networks = Vec::from_iter(networks.iter().map(|network| format!("`{network}`")));
     let admitted = match networks.join(", ").as_str() {
         "" => Words::new(
@@ -67,7 +67,7 @@ pub(in crate::product) fn client_route(
     let addresses = Vec::from_iter(peers.iter().map(ToString::to_string)).join(",");
     // A switchover holds new connections, and with one address there is no other to try.
     let timeout = if peers.len() > 1 { 5 } else { 25 };
-    let is_tls = lowering.site.encryption(server).is_used();
+    let is_tls = lowering.site.encryption(server).clients_use_tls();
     let tls = match is_tls {
         true => "sslmode=verify-full&sslrootcert=ca.crt",
         false => "sslmode=disable",
@@ -108,19 +108,19 @@ pub(in crate::product) fn client_route(
     ];
     if is_tls {
         let file = format!("generated/{cluster}/provided/tls.d/hosts/ca.crt");
-        let says = Words::new(
+        let description = Words::new(
             format!("`ca.crt` is the path of the client's copy of `{file}`, the CA certificate."),
             format!("`ca.crt` 是客户端上 CA 证书 `{file}` 副本的路径。"),
         );
-        paragraphs.push((says, None));
+        paragraphs.push((description, None));
     }
     paragraphs.push((limits, None));
     if peers.len() > 1 {
-        let says = Words::new(
+        let description = Words::new(
             "There is no single address: each one leads to the primary, and a client that loses its connection has to open a new one. libpq uses the first that answers; from version 16 on, `&load_balance_hosts=random` spreads its connections.",
             "没有统一的地址：每个地址都通往主库，客户端在连接断开后必须重新连接。libpq 使用第一个有应答的地址；从版本 16 起，可用 `&load_balance_hosts=random` 分散连接。",
         );
-        paragraphs.push((says, None));
+        paragraphs.push((description, None));
     }
     Some(ClientRoute { title, paragraphs })
 }

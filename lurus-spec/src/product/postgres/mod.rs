@@ -36,13 +36,13 @@ pub(crate) use common::collation::collation_danger;
 pub(super) use check::memory::{more_connections, servers};
 pub(super) use check::{RULES, idle_limit, missing_owner};
 pub(super) use common::image::{
-    Base, CITUS, POSTGRES, ProgramImages, backrest, names_backrest, needs_newer_base, of_backups,
-    tag_with, with_programs, without_anonymous_volume,
+    Base, CITUS, POSTGRES, ProgramImages, backrest_release, backup_image, mentions_backrest,
+    needs_newer_base, tag_with_backrest, with_programs, without_anonymous_volume,
 };
 #[cfg(test)]
 pub(super) use common::tests;
 pub(super) use common::{
-    Limits, PRIMARY, REPLICA, REST, SQL, archive, monitoring, rotation, variables_of,
+    Limits, PRIMARY, REPLICA, REST, SQL, archive, monitoring, password_variables, rotation,
 };
 pub(super) use connect::{PrimaryProxy, client_route};
 pub(super) use patroni::proxies;
@@ -58,20 +58,20 @@ pub(crate) fn collating_image(component: &dyn Component) -> Option<&'static str>
 
 /// The sizes of the members of a component; `None` if it runs no PostgreSQL.
 pub(super) fn sizes_of(site: &Site<'_>, name: &Name) -> Option<common::Sizes> {
-    let mut all = site.described.components.iter();
+    let mut all = site.description.components.iter();
     let component: &dyn Any = all
         .find(|candidate| candidate.meta().name.value == *name)?
         .as_ref();
     let options = (component.downcast_ref().map(Patroni::sizes))
         .or_else(|| component.downcast_ref().map(Citus::sizes))
         .or_else(|| component.downcast_ref().map(Streaming::sizes))?;
-    Some(options.on(site))
+    Some(options.sizes_for(site))
 }
 
 /// The servers of a component, for the password of somebody else who logs in there; `None` if they run outside of the cluster.
 /// Whether the primary that clients connect to is described with a replica.
 pub(super) fn has_replicas(site: &Site<'_>, postgres: &PostgresRef) -> bool {
-    let mut all = site.described.components.iter();
+    let mut all = site.description.components.iter();
     let Some(component) = all.find(|other| other.meta().name.value == *postgres.name()) else {
         return false;
     };
@@ -81,18 +81,21 @@ pub(super) fn has_replicas(site: &Site<'_>, postgres: &PostgresRef) -> bool {
     }
 }
 
-pub(super) fn rotated(pg: &PostgresRef, lowering: &Lowering<'_>) -> Option<rotation::Servers> {
+pub(super) fn rotation_servers(
+    pg: &PostgresRef,
+    lowering: &Lowering<'_>,
+) -> Option<rotation::Servers> {
     let members = lowering.endpoint(&pg.members())?;
     let (group, _) = members.group()?;
     match pg.scheme() {
         HaMode::Elected => {
             let groups = std::slice::from_ref(group);
-            Some(patroni::changes::servers(groups, lowering))
+            Some(patroni::changes::rotation_servers(groups, lowering))
         }
         HaMode::Declared => {
             let members = lowering.members(group).iter();
             let members = members.map(|member| member.name.clone());
-            Some(streaming::changes::servers(members.collect()))
+            Some(streaming::changes::rotation_servers(members.collect()))
         }
         HaMode::Managed => None,
     }

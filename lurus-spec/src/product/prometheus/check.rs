@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::component::monitoring::CustomRuleKind;
-use crate::component::{Check, Rule, View, name_of, ticked};
+use crate::component::{Check, Rule, View, backticked, name_of};
 use crate::literal::{Duration, Size};
 use crate::model::Settings;
 use crate::product::alertmanager::Alertmanager;
@@ -11,7 +11,7 @@ use crate::product::prometheus::Prometheus;
 use crate::report::{Diagnostic, Report};
 
 /// The rules of this product, by code.
-pub(crate) const RULES: &[Rule] = &[TIMEOUT, HOLD, SENDS, FILES, MEMORY];
+pub(crate) const RULES: &[Rule] = &[TIMEOUT, ALERT_DURATION, ALERT_DELIVERY, RULE_FILES, MEMORY];
 
 const TIMEOUT: Rule = Rule {
     code: "L1108",
@@ -21,10 +21,10 @@ refuses such a configuration: it does not start with it, and a running server ke
 
 Leave `.scrape_timeout` out: the default is 10 s, or the interval when that is shorter.",
     source: "Prometheus 3.13, config.go: `global scrape timeout greater than scrape interval`",
-    check: Check::Described(timeout),
+    check: Check::Described(check_timeout),
 };
 
-const HOLD: Rule = Rule {
+const ALERT_DURATION: Rule = Rule {
     code: "L1109",
     ensures: "Ensure an alert's `for` duration covers at least two evaluations, unless one is declared to be enough.",
     explain: r"Prometheus checks how long a condition has held (`for`) only when it evaluates the rule. If `for` is
@@ -33,10 +33,10 @@ declares that one evaluation is enough.
 
 Make `for` longer, or the interval shorter: `.scrape_interval` of Prometheus, or `interval` of a group in a file.",
     source: "Prometheus 3.13, alerting rules",
-    check: Check::Described(hold),
+    check: Check::Described(check_alert_durations),
 };
 
-const SENDS: Rule = Rule {
+const ALERT_DELIVERY: Rule = Rule {
     code: "L1110",
     ensures: "Ensure Prometheus sends its alerts to an Alertmanager.",
     explain: r"Without an Alertmanager, Prometheus evaluates every alert, but shows it only in its own web interface. It
@@ -47,10 +47,10 @@ notifies no one.
 
 A Prometheus that federates another one uses that one's Alertmanager. A development cluster needs none.",
     source: "Prometheus 3.13, configuration: alerting",
-    check: Check::Described(sends),
+    check: Check::Described(check_alert_delivery),
 };
 
-const FILES: Rule = Rule {
+const RULE_FILES: Rule = Rule {
     code: "L1111",
     ensures: "Ensure rule files are given to a Prometheus that has the series they read.",
     explain: r"A Prometheus that federates another one has only series called `job:…`. An alert on any other series never
@@ -58,7 +58,7 @@ fires there, and looks exactly like an alert whose condition is not met. Rules a
 server scrapes, and this server scrapes none. Give the files to the Prometheus that scrapes the metrics. Series that it
 records under a name beginning with `job:` reach both.",
     source: "federation scrapes series called `job:…` only",
-    check: Check::Described(files),
+    check: Check::Described(check_rule_files),
 };
 
 const MEMORY: Rule = Rule {
@@ -70,10 +70,10 @@ killed again, so no alert fires at all. The default of 1 GiB is enough for about
 The estimate is 256 MiB, and for each target 1,000 series of 4 KiB. `prometheus_tsdb_head_series` shows the real number. Write a larger
 `.memory(…)`, or accept the warning."#,
     source: "Prometheus, storage: the current block is kept in memory; a node-exporter has about 1,000 series",
-    check: Check::Described(memory),
+    check: Check::Described(check_memory),
 };
 
-fn memory(view: &View<'_>, report: &mut Report) {
+fn check_memory(view: &View<'_>, report: &mut Report) {
     let scraped = view.declarations().flat_map(|declaration| {
         let metrics = declaration.metrics.iter();
         metrics.filter_map(|metrics| declaration.group(&metrics.group))
@@ -82,9 +82,9 @@ fn memory(view: &View<'_>, report: &mut Report) {
     let needed = Size::mib(256 + targets * 4);
     for (prometheus, _) in view.all::<Prometheus>() {
         let meta = &prometheus.meta;
-        let has = meta.memory_or(super::MEMORY);
+        let has = meta.memory_or(super::DEFAULT_MEMORY);
         // Small limits are deliberate, and another rule knows what the program itself needs.
-        if prometheus.federating.is_some() || needed <= has.max(super::MEMORY) {
+        if prometheus.federating.is_some() || needed <= has.max(super::DEFAULT_MEMORY) {
             continue;
         }
         let wanted = Size::gib(needed.bytes().div_ceil(Size::gib(1).bytes()));
@@ -100,7 +100,7 @@ fn memory(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn timeout(view: &View<'_>, report: &mut Report) {
+fn check_timeout(view: &View<'_>, report: &mut Report) {
     for (prometheus, _) in view.all::<Prometheus>() {
         let (timeout, interval) = (prometheus.timeout(), prometheus.interval());
         let Some(set) = prometheus
@@ -126,7 +126,7 @@ fn timeout(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn hold(view: &View<'_>, report: &mut Report) {
+fn check_alert_durations(view: &View<'_>, report: &mut Report) {
     for (prometheus, declaration) in view.all::<Prometheus>() {
         let interval = prometheus.interval();
         if prometheus.federating.is_none() {
@@ -136,13 +136,14 @@ fn hold(view: &View<'_>, report: &mut Report) {
         for (group, rule) in rules.flat_map(|rules| rules.rules()) {
             let every = group.interval.as_ref().map_or(interval, |set| set.value);
             let is_alert = rule.kind == CustomRuleKind::Alert;
-            let hold = rule.hold.as_ref().filter(|_| is_alert);
+            let hold = rule.for_duration.as_ref().filter(|_| is_alert);
             let Some(hold) = hold.filter(|hold| is_short(hold.value, every)) else {
                 continue;
             };
-            let (what, enough) = (rule.what(), twice(every));
+            let (what, enough) = (rule.display_name(), double_interval(every));
             report.push(
-                HOLD.error(format!("{what} can fire after a single evaluation"))
+                ALERT_DURATION
+                    .error(format!("{what} can fire after a single evaluation"))
                     .primary(hold.origin.clone(), format!("evaluated every {every}"))
                     .help(format!("write `for: {enough}` or more, or remove `for`")),
             );
@@ -157,18 +158,19 @@ fn short_alert_durations(prometheus: &Prometheus, view: &View<'_>) -> Option<Dia
         .declarations()
         .flat_map(|declaration| &declaration.rule_groups)
         .flat_map(|group| &group.alerts)
-        .filter(|alert| is_short(alert.hold, interval));
-    let shortest = alerts.clone().map(|alert| alert.hold).min()?;
+        .filter(|alert| is_short(alert.for_duration, interval));
+    let shortest = alerts.clone().map(|alert| alert.for_duration).min()?;
     let names: BTreeSet<&str> = alerts.map(|alert| alert.name.as_ref()).collect();
     let name = name_of(prometheus);
     let title =
         format!("`{name}` evaluates rules too rarely for the `for` duration of some alerts");
     let origin = prometheus.meta.blame(prometheus.scrape_interval.as_ref());
     let fire = if names.len() == 1 { "fires" } else { "fire" };
-    let names = ticked(names);
+    let names = backticked(names);
     let enough = Duration::millis((shortest.as_millis() / 2).max(1));
     Some(
-        HOLD.error(title)
+        ALERT_DURATION
+            .error(title)
             .primary(origin, format!("evaluates rules every {interval}"))
             .note(format!("{names} {fire} after less than two evaluations"))
             .help(format!("write `.scrape_interval(\"{enough}\")` or less")),
@@ -176,14 +178,14 @@ fn short_alert_durations(prometheus: &Prometheus, view: &View<'_>) -> Option<Dia
 }
 
 fn is_short(hold: Duration, interval: Duration) -> bool {
-    hold > Duration::millis(0) && hold < twice(interval)
+    hold > Duration::millis(0) && hold < double_interval(interval)
 }
 
-fn twice(interval: Duration) -> Duration {
+fn double_interval(interval: Duration) -> Duration {
     Duration::millis(interval.as_millis().saturating_mul(2))
 }
 
-fn sends(view: &View<'_>, report: &mut Report) {
+fn check_alert_delivery(view: &View<'_>, report: &mut Report) {
     let there = view.all::<Alertmanager>().next();
     for (prometheus, _) in view.all::<Prometheus>() {
         if prometheus.alertmanager.is_some() || prometheus.federating.is_some() {
@@ -196,7 +198,7 @@ fn sends(view: &View<'_>, report: &mut Report) {
         );
         match there {
             Some((alertmanager, _)) => report.push(
-                SENDS
+                ALERT_DELIVERY
                     .error(title)
                     .primary(name.origin.clone(), "has no Alertmanager")
                     .secondary(
@@ -207,7 +209,7 @@ fn sends(view: &View<'_>, report: &mut Report) {
             ),
             None if view.site.development => {}
             None => report.push(
-                SENDS
+                ALERT_DELIVERY
                     .warning(title)
                     .primary(name.origin.clone(), "has no Alertmanager")
                     .help("add an `Alertmanager`, and pass its reference to `.alertmanager(…)`"),
@@ -216,7 +218,7 @@ fn sends(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn files(view: &View<'_>, report: &mut Report) {
+fn check_rule_files(view: &View<'_>, report: &mut Report) {
     for (prometheus, _) in view.all::<Prometheus>() {
         let (Some(source), Some(file)) = (&prometheus.federating, prometheus.rule_files.first())
         else {
@@ -225,7 +227,7 @@ fn files(view: &View<'_>, report: &mut Report) {
         let (name, source) = (name_of(prometheus), source.value.name());
         let title = format!("`{name}` does not have the series that its rule files read");
         let why = format!("it only federates `{source}`");
-        let finding = FILES.error(title).primary(file.origin.clone(), why);
+        let finding = RULE_FILES.error(title).primary(file.origin.clone(), why);
         report.push(finding.help(format!("move `.rule_files(…)` to `{source}`")));
     }
 }

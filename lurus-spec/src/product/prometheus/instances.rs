@@ -6,7 +6,7 @@ use crate::literal::{Duration, Name};
 use crate::yaml::{Node, map, seq};
 
 /// The `dns_sd_configs` for all addresses of a name.
-pub(super) fn discovery(name: &str, port: u16) -> Node {
+pub(super) fn dns_sd_configs(name: &str, port: u16) -> Node {
     seq([map([("names", seq([name]))])
         .with("type", "A")
         .with("port", Node::Int(port.into()))
@@ -16,9 +16,9 @@ pub(super) fn discovery(name: &str, port: u16) -> Node {
 /// A job for each application that scrapes nothing: the server only counts the targets that it discovers.
 pub(super) fn jobs(lowering: &Lowering<'_>) -> Vec<Node> {
     let jobs = lowering.declarations().filter_map(|(service, _)| {
-        let ready = lowering.ready_instances(service)?;
+        let ready = lowering.ready_instances_name(service)?;
         let job = map([("job_name", format!("{service}.ready"))])
-            .with("dns_sd_configs", discovery(&ready, 1))
+            .with("dns_sd_configs", dns_sd_configs(&ready, 1))
             .with("relabel_configs", seq([map([("action", "drop")])]));
         Some(job)
     });
@@ -27,7 +27,7 @@ pub(super) fn jobs(lowering: &Lowering<'_>) -> Vec<Node> {
 
 /// The alerts about that count. On hosts, those of the same names read what a timer has found.
 pub(super) fn rules(service: &Name, lowering: &Lowering<'_>) -> Option<RuleGroup> {
-    lowering.ready_instances(service)?;
+    lowering.ready_instances_name(service)?;
     let wanted = lowering.members(service).len();
     let series = format!(r#"prometheus_sd_discovered_targets{{config="{service}.ready"}}"#);
     let ready = format!(r#"label_replace(max({series}), "service", "{service}", "", "")"#);

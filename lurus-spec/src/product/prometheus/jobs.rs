@@ -12,10 +12,10 @@ use crate::product::prometheus::{PrometheusRef, instances, tokens};
 use crate::yaml::{Node, map, seq};
 
 /// The name of the job that scrapes aggregates.
-pub(super) const FEDERATION: &str = "federation";
+pub(super) const FEDERATION_JOB: &str = "federation";
 
 /// One configuration for each job, by name.
-pub(super) fn all(lowering: &Lowering<'_>) -> Vec<Node> {
+pub(super) fn scrape_configs(lowering: &Lowering<'_>) -> Vec<Node> {
     let mut declared: Vec<&Metrics> = lowering
         .declarations()
         .flat_map(|(_, declaration)| &declaration.metrics)
@@ -23,18 +23,18 @@ pub(super) fn all(lowering: &Lowering<'_>) -> Vec<Node> {
     declared.sort_by(|a, b| a.job.cmp(&b.job));
     declared
         .into_iter()
-        .map(|metrics| job(metrics, lowering))
+        .map(|metrics| scrape_config(metrics, lowering))
         .chain(instances::jobs(lowering))
         .collect()
 }
 
-fn job(metrics: &Metrics, lowering: &Lowering<'_>) -> Node {
+fn scrape_config(metrics: &Metrics, lowering: &Lowering<'_>) -> Node {
     let parameters = metrics
         .parameters
         .iter()
         .map(|(name, value)| (*name, seq([value.as_str()])));
     let is_tls = lowering.is_tls(&metrics.group, &metrics.port);
-    let (key, targets) = match discovered(metrics, lowering) {
+    let (key, targets) = match discovery_config(metrics, lowering) {
         Some(discovery) => ("dns_sd_configs", discovery),
         None => ("static_configs", seq(targets(metrics, lowering))),
     };
@@ -47,16 +47,16 @@ fn job(metrics: &Metrics, lowering: &Lowering<'_>) -> Node {
         )
         .with_some("basic_auth", tokens::basic_auth(&metrics.group, lowering))
         .with("metrics_path", metrics.path)
-        .with_filled("params", map(parameters))
+        .with_non_empty("params", map(parameters))
         .with(key, targets)
 }
 
 /// How instances without names are found.
-fn discovered(metrics: &Metrics, lowering: &Lowering<'_>) -> Option<Node> {
+fn discovery_config(metrics: &Metrics, lowering: &Lowering<'_>) -> Option<Node> {
     let group = Some(&metrics.group).filter(|group| lowering.is_interchangeable(group))?;
     let port = lowering.members(group).first()?.port(&metrics.port)?;
-    Some(instances::discovery(
-        &lowering.ready_instances(group)?,
+    Some(instances::dns_sd_configs(
+        &lowering.ready_instances_name(group)?,
         port.get(),
     ))
 }
@@ -71,8 +71,8 @@ fn targets(metrics: &Metrics, lowering: &Lowering<'_>) -> Vec<Node> {
             .zip(lowering.peers(&asked.group, &asked.port))
             .filter_map(|(member, peer)| {
                 // Use the exporter on the member's own host, so that losing another host hides nothing.
-                let near = members.iter().position(|other| other.host == member.host);
-                let answers = answering.get(near.unwrap_or_default())?;
+                let local_index = members.iter().position(|other| other.host == member.host);
+                let answers = answering.get(local_index.unwrap_or_default())?;
                 let target = format!("{}{peer}", asked.scheme);
                 Some(about(lowering, member, answers, Some(target)))
             })
@@ -82,8 +82,10 @@ fn targets(metrics: &Metrics, lowering: &Lowering<'_>) -> Vec<Node> {
             .zip(&answering)
             .map(|(member, peer)| {
                 let subject = metrics.sidecar_of.as_ref().and_then(|group| {
-                    let watched = lowering.members(group);
-                    watched.iter().find(|other| other.host == member.host)
+                    let scraped_members = lowering.members(group);
+                    scraped_members
+                        .iter()
+                        .find(|other| other.host == member.host)
                 });
                 about(lowering, subject.unwrap_or(member), peer, None)
             })
@@ -104,7 +106,7 @@ fn about(
 }
 
 /// The job that scrapes the aggregates of every server of another Prometheus, with their original names and labels.
-pub(super) fn federation(source: &PrometheusRef, lowering: &Lowering<'_>) -> Node {
+pub(super) fn federation_job(source: &PrometheusRef, lowering: &Lowering<'_>) -> Node {
     let (members, peers) = lowering
         .entry(&source.servers())
         .map(|(group, port)| (lowering.members(group), lowering.peers(group, port)))
@@ -114,7 +116,7 @@ pub(super) fn federation(source: &PrometheusRef, lowering: &Lowering<'_>) -> Nod
         .zip(&peers)
         .map(|(member, peer)| about(lowering, member, peer, None));
     map([
-        ("job_name", Node::str(FEDERATION)),
+        ("job_name", Node::str(FEDERATION_JOB)),
         ("honor_labels", Node::Bool(true)),
         ("metrics_path", Node::str("/federate")),
         (

@@ -6,18 +6,19 @@ use crate::component::Lowering;
 use crate::literal::Duration;
 use crate::localization::Words;
 use crate::plan::{
-    Body, ConfigDir, ConfigFile, Cost, Health, Internal, MembershipContract, Resources, Stop,
-    Symbol, Text, Transfer, Volume, Workload, checked,
+    Body, ConfigDir, ConfigFile, Cost, Health, MembershipContract, Resources, Stop, Symbol, Text,
+    Transfer, Volume, Workload, WorkloadInternals, checked,
 };
 use crate::product::common::probe;
-use crate::product::prometheus::{MEMORY, Prometheus, WEB, jobs, rules, tokens};
+use crate::product::prometheus::{DEFAULT_MEMORY, Prometheus, WEB, jobs, rules, tokens};
 use crate::yaml::{Node, map, seq};
 
 const CONFIG: &str = "/etc/prometheus";
 const RULES: &str = "/etc/prometheus-rules";
 
 /// The alerts for which somebody is woken.
-const CRITICAL: &str = r#"count by (alertname) (ALERTS{alertstate="firing",severity="critical"})"#;
+const CRITICAL_ALERTS_QUERY: &str =
+    r#"count by (alertname) (ALERTS{alertstate="firing",severity="critical"})"#;
 
 pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Workload> {
     let meta = &prometheus.meta;
@@ -36,8 +37,8 @@ pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Wor
     ];
     let reload = || Cost::Reload("kill -HUP 1".to_owned());
     let mut rule_files = rules::files(prometheus, lowering);
-    let tests = rule_files.remove(rules::TESTS);
-    let tests = tests.map(|body| ConfigFile::for_tools(rules::TESTS, body));
+    let tests = rule_files.remove(rules::TESTS_FILE);
+    let tests = tests.map(|body| ConfigFile::for_tools(rules::TESTS_FILE, body));
     let names = seq(rule_files.keys().map(|name| format!("{RULES}/{name}")));
     let files = rule_files
         .into_iter()
@@ -49,7 +50,7 @@ pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Wor
             // Makes the Go runtime collect garbage more often before the server reaches the memory limit that would
             // kill it.
             checked("GOMEMLIMIT"),
-            format!("{}B", meta.memory_or(MEMORY).bytes() / 10 * 9).into(),
+            format!("{}B", meta.memory_or(DEFAULT_MEMORY).bytes() / 10 * 9).into(),
         )]),
         config: vec![
             ConfigDir {
@@ -72,7 +73,7 @@ pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Wor
             // The server reads the log of the last hours before it answers.
             Duration::secs(120),
         )),
-        live: Some(probe(WEB, "/-/healthy")),
+        liveness: Some(probe(WEB, "/-/healthy")),
         stop: Stop {
             signal: None,
             grace: Duration::secs(60),
@@ -80,15 +81,15 @@ pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Wor
             needed: Duration::secs(30),
         },
         // It reads a changed authority by itself.
-        tls: lowering.observing(Cost::Nothing).filter(|_| prometheus.federating.is_none()),
+        tls: lowering.observer_tls(Cost::Nothing).filter(|_| prometheus.federating.is_none()),
         published: vec![WEB.into()],
-        unprivileged: Some((65_534, 65_534)),
-        tries: Some(["promtool", "check", "config", "/etc/prometheus/prometheus.yml"].map(str::to_owned).to_vec()),
+        unprivileged_user: Some((65_534, 65_534)),
+        config_test: Some(["promtool", "check", "config", "/etc/prometheus/prometheus.yml"].map(str::to_owned).to_vec()),
         alerts_command: Some(vec![
             "sh".into(),
             "-c".into(),
             format!(
-                "firing=$(promtool query instant http://{}:{port} '{CRITICAL}') && echo \"$firing\" | sed -n 's/.*alertname=\"\\([^\"]*\\)\".*/\\1/p'",
+                "firing=$(promtool query instant http://{}:{port} '{CRITICAL_ALERTS_QUERY}') && echo \"$firing\" | sed -n 's/.*alertname=\"\\([^\"]*\\)\".*/\\1/p'",
                 Symbol::OwnAddress
             )
             .into(),
@@ -97,9 +98,9 @@ pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Wor
             transfer: Some(Transfer::Copied),
             ..MembershipContract::default()
         },
-        internal: Internal {
-            firing: Some(firing()),
-            ..Internal::default()
+        internal: WorkloadInternals {
+            active_alerts_command: Some(firing_alerts_command()),
+            ..WorkloadInternals::default()
         },
         ..lowering.workload(
             meta,
@@ -116,14 +117,14 @@ pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Wor
             },
             Resources {
                 open_files: 16_384,
-                ..Resources::of(meta, MEMORY)
+                ..Resources::of(meta, DEFAULT_MEMORY)
             },
         )
     };
-    vec![tokens::with_files(workload, prometheus, lowering)]
+    vec![tokens::with_token_files(workload, prometheus, lowering)]
 }
 
-fn firing() -> Vec<Text> {
+fn firing_alerts_command() -> Vec<Text> {
     let page = format!(
         "http://{}:{}/api/v1/alerts",
         Symbol::OwnAddress,
@@ -150,8 +151,8 @@ fn configuration(prometheus: &Prometheus, lowering: &Lowering<'_>, rule_files: N
         ])
     });
     let jobs = match &prometheus.federating {
-        None => jobs::all(lowering),
-        Some(source) => vec![jobs::federation(&source.value, lowering)],
+        None => jobs::scrape_configs(lowering),
+        Some(source) => vec![jobs::federation_job(&source.value, lowering)],
     };
     let labels = map([
         ("cluster", lowering.site.cluster.to_string()),

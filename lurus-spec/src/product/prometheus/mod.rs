@@ -107,7 +107,7 @@ const WEB: &str = "web";
 const SERVERS: &str = "servers";
 
 /// The memory limit of a server, unless the description sets one. It is enough for a few hundred thousand series.
-const MEMORY: Size = Size::gib(1);
+const DEFAULT_MEMORY: Size = Size::gib(1);
 
 #[lurus_macros::manual]
 impl PrometheusRef {
@@ -161,7 +161,8 @@ impl Prometheus {
     fn sends_to(&self, site: &Site<'_>) -> Option<AlertmanagerRef> {
         let of_source = || {
             let name = self.federating.as_ref()?.value.name();
-            let source = described(site.described).find(|other| other.meta.name.value == *name)?;
+            let source =
+                all_prometheus(site.description).find(|other| other.meta.name.value == *name)?;
             source.alertmanager.as_ref()
         };
         self.alertmanager
@@ -181,7 +182,7 @@ impl Prometheus {
     }
 }
 
-fn described(cluster: &Cluster) -> impl Iterator<Item = &Prometheus> {
+fn all_prometheus(cluster: &Cluster) -> impl Iterator<Item = &Prometheus> {
     cluster
         .components
         .iter()
@@ -193,7 +194,7 @@ pub(in crate::product) fn federations_of(
     source: &PrometheusRef,
     cluster: &Cluster,
 ) -> Vec<PrometheusRef> {
-    described(cluster)
+    all_prometheus(cluster)
         .filter(|other| {
             other
                 .federating
@@ -207,11 +208,11 @@ pub(in crate::product) fn federations_of(
 /// The rules that a component evaluates itself if it is a federation. No declaration has them, because the sources evaluate all
 /// declared ones.
 pub(crate) fn federation_rules(cluster: &Cluster, component: &Name) -> Option<RuleGroup> {
-    described(cluster)
+    all_prometheus(cluster)
         .any(|prometheus| {
             prometheus.meta.name.value == *component && prometheus.federating.is_some()
         })
-        .then(|| monitoring::federation(component))
+        .then(|| monitoring::federation_alerts(component))
 }
 
 impl Component for Prometheus {
@@ -219,16 +220,16 @@ impl Component for Prometheus {
         let meta = &self.meta;
         let name = &meta.name.value;
         let (web, origin) = self.port_or_default().into_parts();
-        let members = place(meta, site, MEMORY, &[(WEB.into(), web, origin)]);
+        let members = place(meta, site, DEFAULT_MEMORY, &[(WEB.into(), web, origin)]);
         let servers = Group {
-            ready: Some(probe(WEB, "/-/ready")),
+            readiness: Some(probe(WEB, "/-/ready")),
             ..Group::new(name.clone(), members)
         };
         let alertmanager = self.sends_to(site);
         let alerting = alertmanager
             .iter()
             .map(|to| ObserverTarget::Endpoint(to.members()));
-        let observed = alerting.chain(self.collects().then_some(ObserverTarget::Metrics));
+        let observed = alerting.chain(self.collects_metrics().then_some(ObserverTarget::Metrics));
         let sends = alertmanager.is_some();
         let files = self.rule_files.iter();
         let observer = |scope| Observer {
@@ -247,7 +248,7 @@ impl Component for Prometheus {
             endpoints: vec![endpoint(WEB, Reach::Any), endpoint(SERVERS, Reach::Each)],
             needs: self.federating.iter().map(need).collect(),
             metrics: vec![monitoring::metrics(name)],
-            rule_groups: vec![monitoring::rules(name, self.collects(), sends)],
+            rule_groups: vec![monitoring::rules(name, self.collects_metrics(), sends)],
             custom_rules: files.map(|file| CustomRules::read(&file.value)).collect(),
             dashboards: vec![monitoring::dashboard(name)],
             observers: observed.map(observer).collect(),
@@ -257,7 +258,7 @@ impl Component for Prometheus {
         }
     }
 
-    fn collects(&self) -> bool {
+    fn collects_metrics(&self) -> bool {
         self.federating.is_none()
     }
 
@@ -282,11 +283,11 @@ impl Component for Prometheus {
     }
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
-        let mut writer = details.about(&self.meta.name.value, Kind::Durability);
+        let mut writer = details.fact_writer(&self.meta.name.value, Kind::Durability);
         let retention = self.retention_or_default().value;
         writer.ensures(&format!("retention >= {retention}"));
         writer.ensures(&format!("size limit >= {}", self.disk_or_default().value));
-        let mut writer = details.about(&self.meta.name.value, Kind::Alerting);
+        let mut writer = details.fact_writer(&self.meta.name.value, Kind::Alerting);
         writer.ensures(&format!("scrape interval <= {}", self.interval()));
         if self.sends_to(&lowering.site).is_some() {
             writer.ensures("that its alerts reach an Alertmanager");

@@ -10,7 +10,7 @@ pub(super) fn metrics(name: &Name) -> Metrics {
 }
 
 /// Labels of a server in the tests of alerts.
-const SERVER: &[(&str, &str)] = &[("job", "$name"), ("instance", "a")];
+const SERVER_LABELS: &[(&str, &str)] = &[("job", "$name"), ("instance", "a")];
 
 /// A series of that server.
 fn series(metric: &str) -> String {
@@ -32,7 +32,7 @@ pub(super) fn rules(name: &Name, collects: bool, sends: bool) -> RuleGroup {
         group = group.record("job:up:ratio", "avg by (job) (up)");
     }
     if sends {
-        group = delivery(group);
+        group = delivery_alerts(group);
     }
     let reloaded = series("prometheus_config_last_reload_successful");
     let failures =
@@ -70,7 +70,7 @@ pub(super) fn rules(name: &Name, collects: bool, sends: bool) -> RuleGroup {
                     &[("up{$job,instance=\"a\",host=\"h\"}", "0x60")],
                     &[("job", "$name"), ("instance", "a"), ("host", "h")],
                 )
-                .fires(&[(&series("up"), "0x60")], SERVER)
+                .fires(&[(&series("up"), "0x60")], SERVER_LABELS)
                 .silent(&[("up{$job,instance=\"a\",host=\"h\"}", "1x60")]),
         )
         .alert(
@@ -85,7 +85,7 @@ pub(super) fn rules(name: &Name, collects: bool, sends: bool) -> RuleGroup {
                 "It rejected the new files, so new targets and alerts are not in effect. Its log \
                  names the line. `cargo xtask verify` finds such a mistake before a rollout.",
             )
-            .fires(&[(&reloaded, "0x60")], SERVER)
+            .fires(&[(&reloaded, "0x60")], SERVER_LABELS)
             .silent(&[(&reloaded, "1x60")]),
         )
         .alert(
@@ -100,7 +100,7 @@ pub(super) fn rules(name: &Name, collects: bool, sends: bool) -> RuleGroup {
                 "Their alerts cannot fire. The Rules page shows the error; most often two series \
                  match where one is expected.",
             )
-            .fires(&[(failures, "0+1x60")], SERVER)
+            .fires(&[(failures, "0+1x60")], SERVER_LABELS)
             .silent(&[(failures, "7x60")]),
         )
         .alert(
@@ -114,13 +114,13 @@ pub(super) fn rules(name: &Name, collects: bool, sends: bool) -> RuleGroup {
                 "TSDB compactions are failing on {{ $labels.instance }}",
                 "Series stay in memory until it runs out. Check the free space on its volume, and its log.",
             )
-            .fires(&[(&compactions, "0+1x60")], SERVER)
+            .fires(&[(&compactions, "0+1x60")], SERVER_LABELS)
             .silent(&[(&compactions, "7x60")]),
         )
 }
 
 /// Alerts about the delivery to Alertmanager. On a server without an Alertmanager they would always fire.
-fn delivery(group: RuleGroup) -> RuleGroup {
+fn delivery_alerts(group: RuleGroup) -> RuleGroup {
     let discovered = series("prometheus_notifications_alertmanagers_discovered");
     let dropped = series("prometheus_notifications_dropped_total");
     group
@@ -136,7 +136,7 @@ fn delivery(group: RuleGroup) -> RuleGroup {
                 "Its alerts are not delivered. Compare `alerting` in its configuration with the \
                  Alertmanager members. This alert was sent by another server.",
             )
-            .fires(&[(&discovered, "0x60")], SERVER)
+            .fires(&[(&discovered, "0x60")], SERVER_LABELS)
             .silent(&[(&discovered, "1x60")]),
         )
         .alert(
@@ -150,7 +150,7 @@ fn delivery(group: RuleGroup) -> RuleGroup {
                 "{{ $labels.instance }} is dropping alert notifications",
                 "Alertmanager is not responding, or is too slow. Check the Alertmanager members and the network path to them.",
             )
-            .fires(&[(&dropped, "0+1x60")], SERVER)
+            .fires(&[(&dropped, "0+1x60")], SERVER_LABELS)
             .silent(&[(&dropped, "7x60")]),
         )
 }
@@ -158,10 +158,10 @@ fn delivery(group: RuleGroup) -> RuleGroup {
 const SOURCE_DOWN: &str = "FederationSourceDown";
 
 /// The rules of a server that takes the aggregates of others, about those servers.
-pub(super) fn federation(name: &Name) -> RuleGroup {
+pub(super) fn federation_alerts(name: &Name) -> RuleGroup {
     RuleGroup {
         name: name.clone(),
-        ..RuleGroup::of(&crate::plan::checked(jobs::FEDERATION))
+        ..RuleGroup::of(&crate::plan::checked(jobs::FEDERATION_JOB))
             .procedures(&[(SOURCE_DOWN, "source-down")])
             .alert(Alert::down(
                 SOURCE_DOWN,

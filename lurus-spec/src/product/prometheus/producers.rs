@@ -2,18 +2,18 @@
 
 use crate::component::Declaration;
 use crate::component::monitoring::{Alert, RuleGroup};
-use crate::plan::{ClientProbe, Content, DriftCheck, EXIT_STATUS, Probe};
+use crate::plan::{ClientProbe, Content, DriftCheck, EXIT_STATUS_SERIES, Probe};
 
-const TEXT_FILES: &str = "node_textfile_mtime_seconds";
+const TEXTFILE_MTIME_SERIES: &str = "node_textfile_mtime_seconds";
 
-const OF_TIMERS: [&str; 9] = [
+const TIMER_SERIES: [&str; 9] = [
     ClientProbe::SERIES,
     DriftCheck::SERIES,
-    Content::EXPIRY,
-    EXIT_STATUS,
-    Probe::RESTARTS,
+    Content::EXPIRY_SERIES,
+    EXIT_STATUS_SERIES,
+    Probe::RESTARTS_SERIES,
     Probe::SERIES,
-    TEXT_FILES,
+    TEXTFILE_MTIME_SERIES,
     "reboot_required_since_seconds",
     "virtual_ip_held",
 ];
@@ -23,13 +23,14 @@ pub(super) fn without_timers(declaration: &Declaration) -> Vec<RuleGroup> {
     // Some stores export a series of the same name themselves.
     let is_exported = |series: &str| {
         let mut catalogues = declaration.metrics.iter().map(|own| own.catalog);
-        catalogues.any(|own| own.family(series).is_some() && own.family(TEXT_FILES).is_none())
+        catalogues
+            .any(|own| own.family(series).is_some() && own.family(TEXTFILE_MTIME_SERIES).is_none())
     };
     let can_fire = |alert: &Alert| {
         let mut words = alert
             .expression
             .split(|c: char| !c.is_alphanumeric() && c != '_');
-        words.all(|word| !OF_TIMERS.contains(&word) || is_exported(word))
+        words.all(|word| !TIMER_SERIES.contains(&word) || is_exported(word))
     };
     let mut groups = declaration.rule_groups.clone();
     for group in &mut groups {

@@ -15,7 +15,7 @@ use crate::product::prometheus::{Prometheus, instances, monitoring, producers};
 use crate::yaml::{Node, map, seq};
 
 /// The file of tests, which no server reads. No component can have this name.
-pub(super) const TESTS: &str = "promtool.tests.yml";
+pub(super) const TESTS_FILE: &str = "promtool.tests.yml";
 
 /// Groups of rules by the file that holds them, with the component that they are about.
 type RuleGroupsByFile<'a> = BTreeMap<String, (Name, Cow<'a, [RuleGroup]>)>;
@@ -50,7 +50,7 @@ impl Runbook {
 
     fn url(&self, group: &RuleGroup, alert: &Alert) -> String {
         match self {
-            Self::Generated(page) => format!("{page}#{}", group.section_of(&alert.name)),
+            Self::Generated(page) => format!("{page}#{}", group.section_anchor(&alert.name)),
             Self::External(page) => format!("{page}#{}", alert.name.to_lowercase()),
         }
     }
@@ -58,37 +58,43 @@ impl Runbook {
 
 /// All rule files, and the file of tests.
 pub(super) fn files(prometheus: &Prometheus, lowering: &Lowering<'_>) -> BTreeMap<String, Body> {
-    let declared = declared(prometheus, lowering);
+    let declared = component_rules(prometheus, lowering);
     let linked = Vec::from_iter(declared.iter().map(|(name, (component, groups))| {
         let runbook = Runbook::of(prometheus, lowering.target(), component);
         (name, &**groups, runbook)
     }));
-    let of_components = linked
-        .iter()
-        .map(|(name, groups, runbook)| ((*name).clone(), Body::yaml(file(groups, runbook))));
+    let component_groups = linked.iter().map(|(name, groups, runbook)| {
+        (
+            (*name).clone(),
+            Body::yaml(render_rule_file(groups, runbook)),
+        )
+    });
     let silent = lowering.unmatched_rules();
     let custom_rules = lowering.declaration(&prometheus.meta.name.value);
     let read = custom_rules
         .iter()
         .flat_map(|custom_rules| &custom_rules.custom_rules);
-    let of_team = read.filter(|rules| !rules.stem.is_empty()).map(|rules| {
+    let team_rules = read.filter(|rules| !rules.stem.is_empty()).map(|rules| {
         // No component can have this name.
         let name = format!("own.{}.yml", rules.stem);
         let rest = rules.without(&silent);
-        (name, Body::yaml(rest.as_ref().unwrap_or(rules).printed()))
+        (
+            name,
+            Body::yaml(rest.as_ref().unwrap_or(rules).normalized()),
+        )
     });
-    let mut files: BTreeMap<String, Body> = of_components.chain(of_team).collect();
+    let mut files: BTreeMap<String, Body> = component_groups.chain(team_rules).collect();
     let groups = linked.iter().map(|(_, groups, runbook)| (*groups, runbook));
     let tests = Body::yaml(tests(files.keys(), groups));
-    files.insert(TESTS.to_owned(), tests);
+    files.insert(TESTS_FILE.to_owned(), tests);
     files
 }
 
 /// The rules of components that the servers evaluate.
-fn declared<'a>(prometheus: &Prometheus, lowering: &Lowering<'a>) -> RuleGroupsByFile<'a> {
+fn component_rules<'a>(prometheus: &Prometheus, lowering: &Lowering<'a>) -> RuleGroupsByFile<'a> {
     let name = &prometheus.meta.name.value;
     if prometheus.federating.is_some() {
-        let own = Cow::Owned(vec![monitoring::federation(name)]);
+        let own = Cow::Owned(vec![monitoring::federation_alerts(name)]);
         return RuleGroupsByFile::from([(format!("{name}.yml"), (name.clone(), own))]);
     }
     let mut declared = RuleGroupsByFile::new();
@@ -109,7 +115,7 @@ fn declared<'a>(prometheus: &Prometheus, lowering: &Lowering<'a>) -> RuleGroupsB
 }
 
 /// The content of a rule file.
-fn file(groups: &[RuleGroup], runbook: &Runbook) -> Node {
+fn render_rule_file(groups: &[RuleGroup], runbook: &Runbook) -> Node {
     let groups = groups.iter().map(|group| {
         let recordings = group.recordings.iter().map(|recording| {
             map([
@@ -121,7 +127,7 @@ fn file(groups: &[RuleGroup], runbook: &Runbook) -> Node {
             map([
                 ("alert", Node::str(alert.name.as_ref())),
                 ("expr", Node::str(&alert.expression)),
-                ("for", Node::str(alert.hold.to_string())),
+                ("for", Node::str(alert.for_duration.to_string())),
                 ("labels", map([("severity", alert.severity.to_string())])),
                 ("annotations", map(annotations(group, alert, runbook))),
             ])
@@ -152,7 +158,7 @@ fn tests<'a>(
     let proofs = groups.flat_map(|(group, runbook)| {
         group.alerts.iter().flat_map(move |alert| {
             alert
-                .proofs
+                .tests
                 .iter()
                 .map(move |proof| test(group, alert, proof, runbook))
         })
@@ -165,7 +171,7 @@ fn tests<'a>(
 }
 
 fn test(group: &RuleGroup, alert: &Alert, proof: &AlertTest, runbook: &Runbook) -> Node {
-    let verb = if proof.fires.is_empty() {
+    let verb = if proof.expected_alerts.is_empty() {
         "is silent"
     } else {
         "fires"
@@ -174,10 +180,10 @@ fn test(group: &RuleGroup, alert: &Alert, proof: &AlertTest, runbook: &Runbook) 
         .series
         .iter()
         .map(|(series, values)| map([("series", series), ("values", values)]));
-    let expected = proof.fires.iter().map(|labels| {
+    let expected = proof.expected_alerts.iter().map(|labels| {
         let severity = ("severity", alert.severity.to_string());
-        let said =
-            annotations(group, alert, runbook).map(|(name, text)| (name, filled(&text, labels)));
+        let said = annotations(group, alert, runbook)
+            .map(|(name, text)| (name, expand_annotation(&text, labels)));
         map([
             ("exp_labels", map(labels.iter().cloned().chain([severity]))),
             ("exp_annotations", map(said)),
@@ -197,8 +203,8 @@ fn test(group: &RuleGroup, alert: &Alert, proof: &AlertTest, runbook: &Runbook) 
 /// An annotation as the server writes it for an alert with these labels. `{{ $labels.instance }}` becomes the value of
 /// the label, and `{{ with $labels.host }} on {{ . }}{{ end }}` appears only if the alert has that label. Annotations
 /// with proofs use no other templates.
-fn filled(annotation: &str, labels: &[(&'static str, String)]) -> String {
-    let annotation = with_known(annotation, labels);
+fn expand_annotation(annotation: &str, labels: &[(&'static str, String)]) -> String {
+    let annotation = substitute_known_labels(annotation, labels);
     let mut out = String::with_capacity(annotation.len());
     let mut rest = &*annotation;
     while let Some((before, (label, after))) = rest
@@ -213,7 +219,10 @@ fn filled(annotation: &str, labels: &[(&'static str, String)]) -> String {
     out + rest
 }
 
-fn with_known<'a>(annotation: &'a str, labels: &[(&'static str, String)]) -> Cow<'a, str> {
+fn substitute_known_labels<'a>(
+    annotation: &'a str,
+    labels: &[(&'static str, String)],
+) -> Cow<'a, str> {
     let mut out = Cow::default();
     let mut rest = annotation;
     while let Some((before, label, (said, after))) =

@@ -1,7 +1,7 @@
 //! Tests of Prometheus.
 
 use crate::component::Cluster;
-use crate::fixture::{DATA, NODES, cluster, codes, file, runbook_text, started, with_images};
+use crate::fixture::{DATA, NODES, cluster, codes, file, runbook_text, services_text, with_images};
 use crate::model::{Described as _, OptionCost, RuleFile};
 use crate::product::alertmanager::Alertmanager;
 use crate::product::node_exporter::NodeExporter;
@@ -9,7 +9,7 @@ use crate::product::prometheus::Prometheus;
 use crate::settings::Record;
 
 /// Two servers that collect from each other, Alertmanager and every host, and one that takes their aggregates.
-fn watched(prometheus: impl FnOnce(Prometheus) -> Prometheus) -> Cluster {
+fn monitored_cluster(prometheus: impl FnOnce(Prometheus) -> Prometheus) -> Cluster {
     let mut cluster = cluster();
     let alertmanager = cluster.add(Alertmanager::new("alertmanager").on([NODES[0], NODES[1]]));
     let collecting = Prometheus::new("prometheus")
@@ -35,7 +35,7 @@ fn rules(cluster: &Cluster, of: &str) -> String {
 #[test]
 fn less_time_or_room_for_series_is_a_danger_to_data() {
     let retention = |time: &str, disk: &str| {
-        let cluster = watched(|prometheus| prometheus.retention(time).disk(disk));
+        let cluster = monitored_cluster(|prometheus| prometheus.retention(time).disk(disk));
         Record::of(&cluster)
     };
     let changes = retention("180d", "50GiB").changes(&retention("30d", "20GiB"));
@@ -51,7 +51,7 @@ fn less_time_or_room_for_series_is_a_danger_to_data() {
 
 #[test]
 fn jobs_are_what_components_declare() {
-    let cluster = watched(|prometheus| prometheus.scrape_interval("30s"));
+    let cluster = monitored_cluster(|prometheus| prometheus.scrape_interval("30s"));
     for (server, folder) in [
         ("collecting", "node-2/config/prometheus-2"),
         ("federating", "node-3/config/overview-1"),
@@ -63,7 +63,7 @@ fn jobs_are_what_components_declare() {
 
 #[test]
 fn servers_differ_in_their_names_only() {
-    let cluster = watched(|prometheus| prometheus);
+    let cluster = monitored_cluster(|prometheus| prometheus);
     let of = |member: u32, name: &str| {
         let folder = format!("hosts/node-{member}/config/prometheus-{member}");
         file(&cluster, &format!("{folder}/{name}"))
@@ -79,8 +79,8 @@ fn servers_differ_in_their_names_only() {
 
 #[test]
 fn series_fill_four_fifths_of_the_disk_at_most() {
-    let cluster = watched(|prometheus| prometheus.disk("5GiB").retention("36h"));
-    let started_as = started(&cluster, "node-1");
+    let cluster = monitored_cluster(|prometheus| prometheus.disk("5GiB").retention("36h"));
+    let started_as = services_text(&cluster, "node-1");
     for (flag, is_set) in [
         ("--storage.tsdb.retention.size=4294967296B", true),
         ("--storage.tsdb.retention.time=36h", true),
@@ -92,21 +92,21 @@ fn series_fill_four_fifths_of_the_disk_at_most() {
 
 #[test]
 fn alerts_link_to_the_runbook_where_there_is_one() {
-    let with = |url: &str| watched(|prometheus| prometheus.runbooks(url));
+    let with = |url: &str| monitored_cluster(|prometheus| prometheus.runbooks(url));
     let linked = rules(&with("https://wiki.example.com/runbook"), "hosts");
     assert!(linked.contains("runbook_url: \"https://wiki.example.com/runbook#hostdiskfull\""));
     let published = with("https://git.example.com/test/book/hosts/README.zh.md");
     let published = rules(&published, "hosts");
     assert!(published.contains("\"https://git.example.com/test/book/hosts/components/"));
     assert!(published.contains(".zh.md#disk-full\""));
-    let without = rules(&watched(|prometheus| prometheus), "hosts");
+    let without = rules(&monitored_cluster(|prometheus| prometheus), "hosts");
     assert!(without.contains("runbook_url: \"book/hosts/components/"));
     assert_eq!(codes(&with("wiki")), ["error L0102"]);
 }
 
 #[test]
 fn what_alerts_say_of_series_arrives_as_it_was_written() {
-    let cluster = watched(|prometheus| prometheus);
+    let cluster = monitored_cluster(|prometheus| prometheus);
     let hosts = rules(&cluster, "hosts");
     assert!(hosts.contains("{{ $labels.mountpoint }}"), "{hosts}");
     let tests = rules(&cluster, "promtool.tests");
@@ -149,7 +149,7 @@ fn files_of_the_team_are_evaluated_with_those_of_components() {
     let text =
         "groups:\n- name: team\n  rules:\n  - record: job:up:min\n    expr: min by (job) (up)\n";
     let team = RuleFile::new("spec/rules/team.yml", text);
-    let cluster = watched(|prometheus| prometheus.rule_files([team]));
+    let cluster = monitored_cluster(|prometheus| prometheus.rule_files([team]));
     assert!(rules(&cluster, "own.team").contains("record: \"job:up:min\""));
     assert!(rules(&cluster, "promtool.tests").contains("- own.team.yml\n"));
     let configuration = "hosts/node-1/config/prometheus-1/prometheus/prometheus.yml";
@@ -176,7 +176,7 @@ groups:
     annotations: {summary: nobody answers}
 ";
     let team = RuleFile::new("spec/rules/team.yml", text);
-    let mut cluster = watched(|prometheus| prometheus.rule_files([team]));
+    let mut cluster = monitored_cluster(|prometheus| prometheus.rule_files([team]));
     cluster.omit(&NodeExporter::new("hosts").reference(), "local");
     let of = |target: &str| {
         let path = "config/prometheus-1/prometheus-rules/own.team.yml";
@@ -197,7 +197,9 @@ fn rules_that_never_have_a_result_are_refused() {
             "groups:\n- name: team\n  rules:\n  - record: job:x:y\n    expr: {expression}\n"
         );
         let file = RuleFile::new("spec/rules/team.yml", text);
-        codes(&watched(|prometheus| prometheus.rule_files([file])))
+        codes(&monitored_cluster(|prometheus| {
+            prometheus.rule_files([file])
+        }))
     };
     assert_eq!(rule("up[5m]"), ["error L1101"]);
     assert_eq!(rule("rate(up)"), ["error L1101"]);
@@ -210,7 +212,7 @@ fn rules_that_never_have_a_result_are_refused() {
 /// Nobody goes on in the place of the one that takes aggregates.
 #[test]
 fn the_book_speaks_of_other_servers_where_there_are_some() {
-    let cluster = watched(|prometheus| prometheus);
+    let cluster = monitored_cluster(|prometheus| prometheus);
     let failure = |of: &str| file(&cluster, &format!("book/hosts/components/{of}.md"));
     assert!(failure("prometheus").contains("The other servers still have theirs"));
     assert!(failure("overview").contains("No other server has a copy"));
@@ -219,7 +221,7 @@ fn the_book_speaks_of_other_servers_where_there_are_some() {
 
 #[test]
 fn no_target_down_is_an_empty_list_and_not_silence() {
-    let runbook = runbook_text(&watched(|prometheus| prometheus));
+    let runbook = runbook_text(&monitored_cluster(|prometheus| prometheus));
     assert!(runbook.contains("Expect `[]`:"));
     assert!(!runbook.contains("```text\n\n```"));
 }
@@ -251,9 +253,9 @@ fn an_expression_is_judged_for_the_server_that_is_pinned() {
 #[test]
 fn servers_have_the_authority_one_step_before_they_scrape_with_it() {
     let found = crate::model::Encryption::ALL.map(|state| {
-        let mut cluster = watched(|prometheus| prometheus);
+        let mut cluster = monitored_cluster(|prometheus| prometheus);
         cluster.add(crate::product::consul::Consul::new("consul").on(NODES));
-        let cluster = crate::fixture::in_state(cluster, state);
+        let cluster = crate::fixture::with_encryption(cluster, state);
         let jobs = file(
             &cluster,
             "local/config/prometheus-1/prometheus/prometheus.yml",

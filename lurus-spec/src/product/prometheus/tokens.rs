@@ -17,7 +17,7 @@ pub(super) fn basic_auth(group: &Name, lowering: &Lowering<'_>) -> Option<Node> 
 }
 
 /// The workload, which writes these files before it starts the server.
-pub(super) fn with_files(
+pub(super) fn with_token_files(
     mut workload: Workload,
     prometheus: &Prometheus,
     lowering: &Lowering<'_>,

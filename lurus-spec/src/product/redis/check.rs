@@ -17,10 +17,10 @@ eviction sampling and I/O threads, as well as `hz`, `maxclients`, the thresholds
 Some directives that Lurus writes itself are refused (`L0102`). Any other directive gets a warning. Try a failover and a restore
 with it, and then write `.accept("L0630", "the reason")`."#,
     source: "Redis, redis.conf",
-    check: Check::Described(directives),
+    check: Check::Described(check_directives),
 };
 
-fn directives(view: &View<'_>, report: &mut Report) {
+fn check_directives(view: &View<'_>, report: &mut Report) {
     single::check_directives(view, &DIRECTIVES, report);
     cluster::check_directives(view, &DIRECTIVES, report);
 }

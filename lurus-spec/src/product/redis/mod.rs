@@ -11,7 +11,7 @@ pub use cluster::{Placement, RedisCluster, RedisClusterRef};
 pub use common::{AppendSync, Eviction, RedisDirective};
 pub use single::{Redis, RedisRef};
 
-pub(crate) use common::fork::{FORKS, unreadable_fork};
+pub(crate) use common::fork::{FORK_RULES, forbidden_fork_change};
 
 pub(super) use check::DIRECTIVES;
 pub(super) use cluster::RULES as RULES_OF_CLUSTER;

@@ -22,12 +22,12 @@ Give the name a login, with `VirtualHost::new("metrics.example.com").basic_auth(
 An allow list or an `auth_request` counts too, and so does `.open_to(…)` on an edge that is not behind a CDN or a load balancer.
 To publish the endpoint to everybody, write `.public()` on its route."#,
     source: "Prometheus, security model: whoever reaches the HTTP endpoint can read all series, and run any query",
-    check: Check::Described(exposed),
+    check: Check::Described(check_exposed),
 };
 
 type Components<'v> = BTreeMap<&'v Name, (&'v dyn Component, &'v Declaration, Http)>;
 
-fn exposed(view: &View<'_>, report: &mut Report) {
+fn check_exposed(view: &View<'_>, report: &mut Report) {
     let all = view.declared.iter().map(|(component, declaration)| {
         (
             name_of(*component),
@@ -47,7 +47,7 @@ fn exposed(view: &View<'_>, report: &mut Report) {
             if route.is_public || access.has_login_or_list() {
                 continue;
             }
-            let found = without_login(&all, &route.to, &mut BTreeSet::new());
+            let found = unauthenticated_product(&all, &route.to, &mut BTreeSet::new());
             let Some(found) = found.filter(|_| reported.insert(route.origin.clone())) else {
                 continue;
             };
@@ -76,7 +76,7 @@ fn exposed(view: &View<'_>, report: &mut Report) {
 }
 
 /// The first product without a login that answers requests to an endpoint, through any proxies.
-fn without_login<'v>(
+fn unauthenticated_product<'v>(
     all: &'v Components<'_>,
     to: &'v EndpointRef,
     seen: &mut BTreeSet<&'v EndpointRef>,
@@ -84,14 +84,14 @@ fn without_login<'v>(
     let (component, declaration, http) = all.get(&to.component).filter(|_| seen.insert(to))?;
     let endpoint = declaration.endpoint(&to.endpoint)?;
     let onward = endpoint
-        .hands_on
+        .forwarded_routes
         .iter()
         .map(|onward_route| &onward_route.to);
-    let onward: Vec<&EndpointRef> = onward.chain(&endpoint.behind).collect();
+    let onward: Vec<&EndpointRef> = onward.chain(&endpoint.backend).collect();
     if !onward.is_empty() {
         return onward
             .into_iter()
-            .find_map(|to| without_login(all, to, seen));
+            .find_map(|to| unauthenticated_product(all, to, seen));
     }
     // Applications and the team's own components may have a login that the description does not know.
     let kind = component.kind();

@@ -15,22 +15,26 @@ use crate::product::redis::{Redis, RedisCluster};
 use crate::product::vip::Vip;
 
 /// `None` if the component has no failover that Lurus knows.
-pub(crate) fn pause_of(component: &dyn Component, site: &Site<'_>) -> Option<FailoverTime> {
+pub(crate) fn failover_pause(component: &dyn Component, site: &Site<'_>) -> Option<FailoverTime> {
     let any: &dyn Any = component;
     if let Some(haproxy) = any.downcast_ref::<HaProxy>() {
-        return haproxy.pause(site);
+        return haproxy.failover_time(site);
     }
     if component.meta().hosts().len() < 2 {
         return None;
     }
-    (any.downcast_ref().map(|own: &Patroni| own.pause(site)))
-        .or_else(|| any.downcast_ref().map(|own: &Citus| own.pause(site)))
-        .or_else(|| any.downcast_ref().map(|own: &Nats| own.pause(site)))
-        .or_else(|| any.downcast_ref().map(Etcd::pause))
-        .or_else(|| any.downcast_ref().map(RedisCluster::pause))
-        .or_else(|| any.downcast_ref().and_then(Vip::pause))
-        .or_else(|| any.is::<Redis>().then(Redis::pause))
-        .or_else(|| any.is::<Consul>().then(Consul::pause))
+    (any.downcast_ref()
+        .map(|own: &Patroni| own.failover_pause(site)))
+    .or_else(|| {
+        any.downcast_ref()
+            .map(|own: &Citus| own.failover_pause(site))
+    })
+    .or_else(|| any.downcast_ref().map(|own: &Nats| own.failover_time(site)))
+    .or_else(|| any.downcast_ref().map(Etcd::failover_time))
+    .or_else(|| any.downcast_ref().map(RedisCluster::failover_pause))
+    .or_else(|| any.downcast_ref().and_then(Vip::failover_pause))
+    .or_else(|| any.is::<Redis>().then(Redis::failover_pause))
+    .or_else(|| any.is::<Consul>().then(Consul::failover_time))
 }
 
 /// What the failovers of a component need beyond its declared conditions.

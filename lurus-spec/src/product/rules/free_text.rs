@@ -43,6 +43,10 @@ fn texts_of(component: &dyn Component) -> Vec<FreeText> {
     }
     // The settings of receivers and dashboards print only a name.
     texts.extend(any.downcast_ref().into_iter().flat_map(Alertmanager::texts));
-    texts.extend(any.downcast_ref().into_iter().flat_map(Grafana::texts));
+    texts.extend(
+        any.downcast_ref()
+            .into_iter()
+            .flat_map(Grafana::dashboard_texts),
+    );
     texts
 }

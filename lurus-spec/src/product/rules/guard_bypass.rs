@@ -22,7 +22,7 @@ Give the second name a route for that path with a guard of its own, deny the pat
 If the service tells the names apart, say that the path is open: `.with(Route::new("/admin/", web.http()).public())`.
 A guard on a virtual host that routes `/` to the service protects that name only."#,
     source: "ngx_http_auth_basic_module: a guard applies to its own block; seen with nginx 1.30",
-    check: Check::Described(second_name),
+    check: Check::Described(check_second_name),
 };
 
 /// A path that one site keeps from some clients, or from all.
@@ -33,7 +33,7 @@ struct Guard<'a> {
     route: Option<(&'a HttpRoute, &'a RouteAccess)>,
 }
 
-fn second_name(view: &View<'_>, report: &mut Report) {
+fn check_second_name(view: &View<'_>, report: &mut Report) {
     let sites = PublishedSite::all(view);
     let inner = Vec::from_iter(sites.iter().filter(|one| one.site.name.is_none()));
     // Nothing changes between two of these.
@@ -60,8 +60,8 @@ fn second_name(view: &View<'_>, report: &mut Report) {
                 if is_same || is_internal || other.site.name.is_none() || other.denies(path) {
                     continue;
                 }
-                for (route, access) in other.candidates(path) {
-                    if let Some(service) = answering(&route.to, path, &inner)
+                for (route, access) in other.candidate_routes(path) {
+                    if let Some(service) = backend_endpoint(&route.to, path, &inner)
                         && services.contains(&service)
                         && !guard.is_enforced_by(route, access)
                         && reported.insert((at, route.paths(), guard.path))
@@ -76,17 +76,21 @@ fn second_name(view: &View<'_>, report: &mut Report) {
 
 fn guards<'a>(site: &'a PublishedSite<'a>, inner: &[&'a PublishedSite<'a>]) -> Vec<Guard<'a>> {
     let has_whole_service = |route: &HttpRoute| {
-        let service = answering(&route.to, &route.path, inner);
+        let service = backend_endpoint(&route.to, &route.path, inner);
         let root = site.route("/");
         root.is_some_and(|(root, _)| {
-            root.to == route.to || answering(&root.to, "/", inner) == service
+            root.to == route.to || backend_endpoint(&root.to, "/", inner) == service
         })
     };
     let guarded = site.routes().filter(|(route, access)| {
         access.is_guarded() && !(access.is_site_wide && has_whole_service(route))
     });
     let guarded = guarded.map(|both| (path_prefix(both.0, both.1), Some(both)));
-    let denied = site.site.denied.iter().map(|path| (path.as_str(), None));
+    let denied = site
+        .site
+        .denied_prefixes
+        .iter()
+        .map(|path| (path.as_str(), None));
     let all = guarded.chain(denied);
     all.map(|(path, route)| Guard { site, path, route })
         .collect()
@@ -94,11 +98,11 @@ fn guards<'a>(site: &'a PublishedSite<'a>, inner: &[&'a PublishedSite<'a>]) -> V
 
 /// The beginning of the paths to which these rules of a route apply.
 fn path_prefix<'a>(route: &'a HttpRoute, access: &'a RouteAccess) -> &'a str {
-    std::cmp::max_by_key(&route.path, &access.taken_from, |path| path.len())
+    std::cmp::max_by_key(&route.path, &access.prefix_route, |path| path.len())
 }
 
 /// The endpoint that answers a request behind any further proxies; `None` if one of them refuses it.
-fn answering<'a>(
+fn backend_endpoint<'a>(
     mut to: &'a EndpointRef,
     path: &str,
     inner: &[&'a PublishedSite<'a>],
@@ -117,10 +121,10 @@ fn answering<'a>(
 impl<'a> Guard<'a> {
     /// The services whose path this guards; none if a longer route decides about it.
     fn services(&self, path: &str, inner: &[&'a PublishedSite<'a>]) -> Vec<&'a EndpointRef> {
-        let routes = self.site.candidates(path).into_iter();
+        let routes = self.site.candidate_routes(path).into_iter();
         let own = routes
             .filter(|(_, access)| self.route.is_none_or(|(_, own)| std::ptr::eq(own, *access)));
-        own.filter_map(|(route, _)| answering(&route.to, path, inner))
+        own.filter_map(|(route, _)| backend_endpoint(&route.to, path, inner))
             .collect()
     }
 

@@ -38,36 +38,37 @@ or of alert rules 1 MiB. The JSON of a dashboard may be nested 127 levels deep, 
 
 Below these limits, time grows about in proportion to the size. With many hundreds of components it grows somewhat faster.",
     source: "the time and the memory that the other rules need",
-    check: Check::Described(|view, report| report.extend(exceeded(view.cluster))),
+    check: Check::Described(|view, report| report.extend(exceeded_limits(view.cluster))),
 };
 
 /// The exceeded limits of the cluster, or else the first one of a component.
-pub(crate) fn exceeded(cluster: &Cluster) -> Report {
-    fn excess<T>(list: &[Setting<T>]) -> Option<&Origin> {
+pub(crate) fn exceeded_limits(cluster: &Cluster) -> Report {
+    fn first_excess_origin<T>(list: &[Setting<T>]) -> Option<&Origin> {
         list.get(MAX_ENTRIES).map(|set| &set.origin)
     }
     let component = cluster.components.get(MAX_ENTRIES);
     let refused = cluster.refused.get(MAX_ENTRIES);
     let lists = [
         ("components", component.map(|one| &one.meta().name.origin)),
-        ("secrets", excess(&cluster.secrets)),
-        ("claims", excess(&cluster.survives)),
-        ("claims", excess(&cluster.recovers)),
-        ("operator networks", excess(&cluster.operators)),
+        ("secrets", first_excess_origin(&cluster.secrets)),
+        ("claims", first_excess_origin(&cluster.survives)),
+        ("claims", first_excess_origin(&cluster.recovers)),
+        ("operator networks", first_excess_origin(&cluster.operators)),
         ("invalid values", refused.map(|one| &one.origin)),
     ];
     let mut report = Report::new();
     for (what, origin) in lists {
-        report.extend(origin.map(|origin| too_many("the cluster", MAX_ENTRIES, what, origin)));
+        report
+            .extend(origin.map(|origin| too_many_error("the cluster", MAX_ENTRIES, what, origin)));
     }
     if report.is_empty() {
         let mut components = cluster.components.iter();
-        report.extend(components.find_map(|one| of_component(&**one)));
+        report.extend(components.find_map(|one| component_limit_error(&**one)));
     }
     report
 }
 
-fn of_component(component: &dyn Component) -> Option<Diagnostic> {
+fn component_limit_error(component: &dyn Component) -> Option<Diagnostic> {
     let name = name_of(component);
     let subject = |option: &str| format!("`.{option}` of `{name}`");
     let (settings, refused) = (component.settings(), component.refused());
@@ -78,19 +79,24 @@ fn of_component(component: &dyn Component) -> Option<Diagnostic> {
         let count = counts.entry(option).or_default();
         *count += 1;
         if *count > MAX_ENTRIES {
-            return Some(too_many(&subject(option), MAX_ENTRIES, "entries", origin));
+            return Some(too_many_error(
+                &subject(option),
+                MAX_ENTRIES,
+                "entries",
+                origin,
+            ));
         }
     }
 
     let mut total: usize = 0;
     let mut add = |option: &str, bytes: usize, limit: usize, origin: &Origin| {
         if bytes > limit {
-            return Some(too_large(&subject(option), bytes, limit, origin));
+            return Some(too_large_error(&subject(option), bytes, limit, origin));
         }
         total += bytes;
         (total > MAX_COMPONENT_BYTES).then(|| {
             let all = format!("the description of `{name}`");
-            too_large(&all, total, MAX_COMPONENT_BYTES, origin)
+            too_large_error(&all, total, MAX_COMPONENT_BYTES, origin)
         })
     };
     let service = (component as &dyn Any).downcast_ref::<Service>();
@@ -110,15 +116,15 @@ fn of_component(component: &dyn Component) -> Option<Diagnostic> {
             && Leaves::count(nested) > MAX_FIELDS
         {
             let entry = format!("an entry of {}", subject(set.option));
-            return Some(too_many(&entry, MAX_FIELDS, "fields", &set.origin));
+            return Some(too_many_error(&entry, MAX_FIELDS, "fields", &set.origin));
         }
     }
     // A short file can repeat the placeholder of a long value.
-    let mut filled = service?.filled_sizes();
+    let mut filled = service?.substituted_sizes();
     filled.find_map(|(bytes, origin)| add("file", bytes, MAX_TEXT_BYTES, origin))
 }
 
-fn too_many(subject: &str, limit: usize, what: &str, origin: &Origin) -> Diagnostic {
+fn too_many_error(subject: &str, limit: usize, what: &str, origin: &Origin) -> Diagnostic {
     LIMITS
         .error(format!("{subject} has more than {limit} {what}"))
         .primary(origin.clone(), "the limit is exceeded here")
@@ -126,7 +132,7 @@ fn too_many(subject: &str, limit: usize, what: &str, origin: &Origin) -> Diagnos
         .redacted()
 }
 
-fn too_large(subject: &str, bytes: usize, limit: usize, origin: &Origin) -> Diagnostic {
+fn too_large_error(subject: &str, bytes: usize, limit: usize, origin: &Origin) -> Diagnostic {
     let limit = Size::of_bytes(limit as u64);
     LIMITS
         .error(format!("{subject} is larger than {limit}"))

@@ -24,7 +24,7 @@ impl<'v> PublishedSite<'v> {
                 let open = site
                     .routes
                     .iter()
-                    .map(|one| vec![RouteAccess::open(one.is_public)]);
+                    .map(|one| vec![RouteAccess::unguarded(one.is_public)]);
                 all.push(Self {
                     proxy: *proxy,
                     access: guarded.next().unwrap_or_else(|| open.collect()),
@@ -50,19 +50,19 @@ impl<'v> PublishedSite<'v> {
     }
 
     /// That route, and those whose regular expression may take requests under this path from it.
-    pub(super) fn candidates(&self, path: &str) -> Vec<(&HttpRoute, &RouteAccess)> {
+    pub(super) fn candidate_routes(&self, path: &str) -> Vec<(&HttpRoute, &RouteAccess)> {
         let by_prefix = self.route(path);
         let prefix = by_prefix.map_or("", |(route, _)| &route.path);
         let patterns = self.routes().filter(|(route, access)| {
-            access.taken_from == prefix
+            access.prefix_route == prefix
                 && route.pattern.as_ref().is_some_and(|it| it.overlaps(path))
         });
         by_prefix.into_iter().chain(patterns).collect()
     }
 
     pub(super) fn denies(&self, path: &str) -> bool {
-        let mut denied = self.site.denied.iter();
-        denied.any(|beginning| has_prefix(path, beginning))
+        let mut denied = self.site.denied_prefixes.iter();
+        denied.any(|path_prefix| has_prefix(path, path_prefix))
     }
 
     /// Whether it serves the requests that other proxies send to an endpoint.
@@ -72,9 +72,9 @@ impl<'v> PublishedSite<'v> {
 }
 
 /// Whether a path begins so for a router that ignores case.
-pub(super) fn has_prefix(path: &str, beginning: &str) -> bool {
-    let own = path.get(..beginning.len());
-    own.is_some_and(|own| own.eq_ignore_ascii_case(beginning))
+pub(super) fn has_prefix(path: &str, path_prefix: &str) -> bool {
+    let own = path.get(..path_prefix.len());
+    own.is_some_and(|own| own.eq_ignore_ascii_case(path_prefix))
 }
 
 fn is_private(edge: &Declaration) -> bool {

@@ -33,12 +33,12 @@ connections at once. They all reconnect at once, and it is killed again.
 
 Raise `.memory(…)`, or let one instance accept fewer connections.",
     source: "HAProxy, management guide: memory limits; PgBouncer, features: 2 kB for each connection; nginx, ssl_buffer_size",
-    check: Check::Described(load),
+    check: Check::Described(check_load),
 };
 
 static VALUES: LazyLock<Vec<Value>> = LazyLock::new(|| {
     let rows = include_str!("values.tsv").lines();
-    rows.filter_map(Value::read).collect()
+    rows.filter_map(Value::parse_row).collect()
 });
 
 /// What a program makes of some values of an option.
@@ -60,7 +60,7 @@ struct Value {
 
 impl Value {
     /// A row of the file. `None` for its first line.
-    fn read(row: &'static str) -> Option<Self> {
+    fn parse_row(row: &'static str) -> Option<Self> {
         let cells: Vec<&str> = row.split('\t').collect();
         let [level, kinds, option, values, title, reason, help] = cells[..] else {
             return None;
@@ -78,7 +78,7 @@ impl Value {
 }
 
 /// What a program makes of a value; `None` if it is what one expects.
-fn found(kind: &str, option: &str, value: &str) -> Option<&'static Value> {
+fn find_risk(kind: &str, option: &str, value: &str) -> Option<&'static Value> {
     VALUES.iter().find(|known| {
         let mut kinds = known.kinds.split(',');
         known.option == option && kinds.any(|of| of == kind) && matches_range(known.values, value)
@@ -87,11 +87,11 @@ fn found(kind: &str, option: &str, value: &str) -> Option<&'static Value> {
 
 /// Whether a value is one of these: `0B`, `<1s`, `>65535`, or `1s..1m` without the last one.
 fn matches_range(values: &str, value: &str) -> bool {
-    let Some(value) = amount(value) else {
+    let Some(value) = parse_amount(value) else {
         return false;
     };
     let is = |bound: &str, holds: fn(&u64, &u64) -> bool| {
-        amount(bound).is_some_and(|bound| holds(&value, &bound))
+        parse_amount(bound).is_some_and(|bound| holds(&value, &bound))
     };
     if let Some(bound) = values.strip_prefix('<') {
         is(bound, u64::lt)
@@ -105,7 +105,7 @@ fn matches_range(values: &str, value: &str) -> bool {
 }
 
 /// A number, the milliseconds of a time, or the bytes of a size.
-fn amount(text: &str) -> Option<u64> {
+fn parse_amount(text: &str) -> Option<u64> {
     let time = || text.parse().ok().map(Duration::as_millis);
     let size = || text.parse().ok().map(Size::bytes);
     text.parse().ok().or_else(time).or_else(size)
@@ -114,7 +114,7 @@ fn amount(text: &str) -> Option<u64> {
 fn check_plausible(view: &View<'_>, report: &mut Report) {
     for (component, _) in &view.declared {
         for set in component.settings() {
-            let Some(known) = found(component.kind(), set.option, &set.value) else {
+            let Some(known) = find_risk(component.kind(), set.option, &set.value) else {
                 continue;
             };
             let name = format!("`{}`", name_of(*component));
@@ -129,15 +129,15 @@ fn check_plausible(view: &View<'_>, report: &mut Report) {
 }
 
 /// Options that say how many connections a program accepts, by the kind of component, with what one takes.
-const CONNECTIONS: [(&str, &str, Size); 3] = [
+const CONNECTION_OPTIONS: [(&str, &str, Size); 3] = [
     ("haproxy", "max_connections", Size::of_bytes(32 << 10)),
     ("nginx", "connections", Size::of_bytes(16 << 10)),
     ("pgbouncer", "max_clients", Size::of_bytes(4 << 10)),
 ];
 
-fn load(view: &View<'_>, report: &mut Report) {
+fn check_load(view: &View<'_>, report: &mut Report) {
     for (component, declaration) in &view.declared {
-        let mut known = CONNECTIONS.iter();
+        let mut known = CONNECTION_OPTIONS.iter();
         let Some((_, option, each)) = known.find(|(kind, ..)| *kind == component.kind()) else {
             continue;
         };
@@ -192,7 +192,7 @@ mod tests {
             }
             let bounds = known.values.trim_start_matches(['<', '>']).split("..");
             for bound in bounds {
-                assert!(amount(bound).is_some(), "{known:?}");
+                assert!(parse_amount(bound).is_some(), "{known:?}");
             }
             let title = known.title.replace("{}", "`nginx`");
             assert!(title.len() <= 90 && title != known.title, "{title}");
@@ -202,7 +202,7 @@ mod tests {
     /// Each row of the file finds a value, and leaves the next one that works alone.
     #[test]
     fn values_are_read_as_programs_read_them() {
-        for (kind, option, error, warning, fine) in [
+        for (kind, option, error, warning, safe_values) in [
             ("alertmanager", "repeat_interval", "0ms", "", "1m|4h"),
             ("alertmanager", "group_wait", "", "16m|1d", "0ms|15m"),
             ("prometheus", "retention", "999999d", "0ms|5h", "6h|100000d"),
@@ -242,9 +242,13 @@ mod tests {
             ("haproxy", "memory", "16MiB", "", "32MiB"),
             ("clickhouse", "memory", "256MiB", "", "512MiB"),
         ] {
-            for (values, wanted) in [(error, Some(true)), (warning, Some(false)), (fine, None)] {
+            for (values, wanted) in [
+                (error, Some(true)),
+                (warning, Some(false)),
+                (safe_values, None),
+            ] {
                 for value in values.split('|').filter(|value| !value.is_empty()) {
-                    let found = found(kind, option, value).map(|known| known.is_error);
+                    let found = find_risk(kind, option, value).map(|known| known.is_error);
                     assert_eq!(found, wanted, "{option} of {kind} = {value}");
                 }
             }

@@ -15,14 +15,14 @@ use crate::report::{Origin, Report, nearest};
 /// The rules of services, by code.
 pub(crate) const RULES: &[Rule] = &[
     PROTOCOL,
-    ONCE,
+    UNIQUE_VARIABLES,
     PORTS,
     DISTINCT_PORTS,
     DRAIN,
     super::pools::POOLS,
     super::pools::OPTIONS,
     super::url::URLS,
-    RUNS,
+    SCHEDULED_RUNS,
     super::container_check::MOUNTS,
     VOLUMES,
     LITERAL_ADDRESS,
@@ -54,7 +54,7 @@ works without Redis:
     check: Check::Described(check_protocol),
 };
 
-const ONCE: Rule = Rule {
+const UNIQUE_VARIABLES: Rule = Rule {
     code: "L1212",
     ensures: "Ensure each environment variable of a service is set only once.",
     explain: r"A variable has one value. If it were set twice, one of the two values would be dropped silently, and a reader of `spec/`
@@ -62,7 +62,7 @@ could not tell which one applies. `.env(…)` and `.secret(…)` set the same va
 
 Remove one of the two settings.",
     source: "POSIX, environment variables: the behaviour is unspecified if two have the same name",
-    check: Check::Described(once),
+    check: Check::Described(check_unique_variables),
 };
 
 const PORTS: Rule = Rule {
@@ -76,7 +76,7 @@ others find only the first.
 `.probe_with(ProbeTool::Wget)` and `ProbeTool::Curl` run the check of `.readiness(Check::http(…))` from inside the instance.
 Without an HTTP readiness check they have nothing to run: write `ProbeTool::command([…])`, or leave `.probe_with` out."#,
     source: "the meaning of a probe",
-    check: Check::Described(ports),
+    check: Check::Described(check_ports),
 };
 
 const DISTINCT_PORTS: Rule = Rule {
@@ -109,10 +109,10 @@ these are the most expensive ones.
 
 Leave `.drain` out: it defaults to the timeout.",
     source: "the meaning of a drain time",
-    check: Check::Described(drains),
+    check: Check::Described(check_drain),
 };
 
-const RUNS: Rule = Rule {
+const SCHEDULED_RUNS: Rule = Rule {
     code: "L1218",
     ensures: "Ensure a service with a schedule has no settings that only apply to a service that always runs.",
     explain: r#"With `.schedule("03:00")` a service is a task: it starts, does its work and exits, once in the whole cluster. Between two
@@ -122,7 +122,7 @@ several instances.
 Leave these settings out. The result and the time of the last run are monitored without them. If the same program also has
 to serve requests, describe it twice: once with a port, and once with a schedule."#,
     source: "the meaning of a task",
-    check: Check::Described(runs),
+    check: Check::Described(check_scheduled_runs),
 };
 
 fn check_protocol(view: &View<'_>, report: &mut Report) {
@@ -159,19 +159,20 @@ fn check_protocol(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn once(view: &View<'_>, report: &mut Report) {
+fn check_unique_variables(view: &View<'_>, report: &mut Report) {
     for (service, _) in view.all::<Service>() {
         let mut seen: BTreeMap<&EnvName, &Origin> = BTreeMap::new();
         for (variable, _, origin) in service.environment() {
             if let Some(first) = seen.insert(variable, origin) {
                 report.push(
-                    ONCE.error(format!(
-                        "`{variable}` of `{}` is set twice",
-                        name_of(service)
-                    ))
-                    .primary(origin.clone(), "the second time")
-                    .primary(first.clone(), "the first time")
-                    .help("remove one of the two settings"),
+                    UNIQUE_VARIABLES
+                        .error(format!(
+                            "`{variable}` of `{}` is set twice",
+                            name_of(service)
+                        ))
+                        .primary(origin.clone(), "the second time")
+                        .primary(first.clone(), "the first time")
+                        .help("remove one of the two settings"),
                 );
             }
         }
@@ -179,7 +180,7 @@ fn once(view: &View<'_>, report: &mut Report) {
 }
 
 /// Options that only apply to a service that always runs.
-const SERVING: [&str; 9] = [
+const LONG_RUNNING_OPTIONS: [&str; 9] = [
     "migrate",
     "port",
     "replicas",
@@ -191,21 +192,21 @@ const SERVING: [&str; 9] = [
     "drain",
 ];
 
-fn runs(view: &View<'_>, report: &mut Report) {
+fn check_scheduled_runs(view: &View<'_>, report: &mut Report) {
     for (service, _) in view.all::<Service>() {
         let Some(schedule) = &service.schedule else {
             continue;
         };
-        let mut useless = service.settings();
-        useless.retain(|set| SERVING.contains(&set.option));
-        if useless.is_empty() {
+        let mut ineffective = service.settings();
+        ineffective.retain(|set| LONG_RUNNING_OPTIONS.contains(&set.option));
+        if ineffective.is_empty() {
             continue;
         }
         let name = name_of(service);
-        let mut finding = RUNS.error(format!(
+        let mut finding = SCHEDULED_RUNS.error(format!(
             "`{name}` runs on a schedule but has settings for a service that always runs"
         ));
-        for set in useless {
+        for set in ineffective {
             let why = format!("`.{}` does not apply to a scheduled service", set.option);
             finding = finding.primary(set.origin, why);
         }
@@ -217,7 +218,7 @@ fn runs(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn ports(view: &View<'_>, report: &mut Report) {
+fn check_ports(view: &View<'_>, report: &mut Report) {
     for (service, _) in view.all::<Service>() {
         let name = name_of(service);
         let has: Vec<&str> = service.ports.iter().map(|set| set.value.name).collect();
@@ -371,12 +372,12 @@ fn check_distinct_ports(view: &View<'_>, report: &mut Report) {
             report.push(finding.help("choose a lower port, or fewer instances on a host"));
         }
         for (value, origin) in service.located_values() {
-            let told = instance_ports(value);
-            let fixed = |told: &str| {
+            let passed_ports = instance_ports(value);
+            let fixed = |passed_ports: &str| {
                 let mut fixed = service.fixed_ports.iter();
-                fixed.find(|set| set.value.name == told)
+                fixed.find(|set| set.value.name == passed_ports)
             };
-            for port in told.filter_map(fixed) {
+            for port in passed_ports.filter_map(fixed) {
                 let passes = "passes the port at which others reach the service";
                 let listens = "the program always listens on this port";
                 report.push(
@@ -391,11 +392,12 @@ fn check_distinct_ports(view: &View<'_>, report: &mut Report) {
         let Some(replicas) = service.replicas.as_ref().filter(|set| set.value > 1) else {
             continue;
         };
-        let untold = service.ports.iter().filter(|set| {
-            let mut told = service.startup_values().flat_map(instance_ports);
-            service.fixed(set.value.name).is_none() && !told.any(|told| told == set.value.name)
+        let unpassed_ports = service.ports.iter().filter(|set| {
+            let mut passed_ports = service.startup_values().flat_map(instance_ports);
+            service.fixed_port_number(set.value.name).is_none()
+                && !passed_ports.any(|passed_ports| passed_ports == set.value.name)
         });
-        for Setting { value, origin } in untold {
+        for Setting { value, origin } in unpassed_ports {
             let (port, number) = (value.name, value.port);
             let second = "the second instance on a host would listen on the port of the first";
             report.push(
@@ -414,9 +416,9 @@ fn check_distinct_ports(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn drains(view: &View<'_>, report: &mut Report) {
+fn check_drain(view: &View<'_>, report: &mut Report) {
     for (service, _) in view.all::<Service>() {
-        let (longest, said) = service.request_timeout();
+        let (longest, timeout_origin) = service.request_timeout();
         let Some(drain) = service.drain.as_ref().filter(|set| set.value < longest) else {
             continue;
         };
@@ -426,7 +428,7 @@ fn drains(view: &View<'_>, report: &mut Report) {
             DRAIN
                 .warning(format!("stopping `{name}` cuts off long requests"))
                 .primary(drain.origin.clone(), ends)
-                .secondary(said, format!("a request may take {longest}"))
+                .secondary(timeout_origin, format!("a request may take {longest}"))
                 .help("leave `.drain` out, or lower `.timeout`"),
         );
     }

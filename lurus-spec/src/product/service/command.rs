@@ -7,7 +7,7 @@ use crate::literal::Input;
 use crate::model::Setting;
 use crate::model::leaves::{Leaves, Nested};
 use crate::plan::{Text, has_token_characters};
-use crate::product::service::{ProbeTool, Service, refused};
+use crate::product::service::{ProbeTool, Service, rejected_inputs};
 use crate::report::{Origin, Report};
 
 /// The words of a command.
@@ -32,7 +32,8 @@ impl<T, I: IntoIterator<Item = T>> Arguments<T> for I {
     }
 }
 
-const BOTH: &str = r#"run both in one command, as in `["sh", "-c", "FIRST && exec SECOND"]`"#;
+const COMBINE_COMMANDS_HELP: &str =
+    r#"run both in one command, as in `["sh", "-c", "FIRST && exec SECOND"]`"#;
 
 impl Service {
     /// Runs this command instead of the image's own. To mix text and values, write `args!["serve", "--port", Own::port("http")]`.
@@ -41,7 +42,7 @@ impl Service {
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn command<T: IntoValue>(mut self, words: impl Arguments<T>) -> Self {
-        self.command = self.words("command", words, |_| None);
+        self.command = self.set_command("command", words, |_| None);
         self
     }
 
@@ -52,8 +53,10 @@ impl Service {
     #[must_use = "a setter returns the component that it changed"]
     pub fn setup<T: IntoValue>(mut self, words: impl Arguments<T>) -> Self {
         let why = "a command has at least one word; write it, or leave `.setup` out";
-        if let Some(new) = self.words("setup", words, |words| words.is_empty().then_some(why)) {
-            self.meta.set_once("setup", &mut self.setup, new, BOTH);
+        if let Some(new) = self.set_command("setup", words, |words| words.is_empty().then_some(why))
+        {
+            self.meta
+                .set_once("setup", &mut self.setup, new, COMBINE_COMMANDS_HELP);
         }
         self
     }
@@ -65,8 +68,11 @@ impl Service {
     #[must_use = "a setter returns the component that it changed"]
     pub fn migrate<T: IntoValue>(mut self, words: impl Arguments<T>) -> Self {
         let why = "a command has at least one word; write it, or leave `.migrate` out";
-        if let Some(new) = self.words("migrate", words, |words| words.is_empty().then_some(why)) {
-            self.meta.set_once("migrate", &mut self.migrate, new, BOTH);
+        if let Some(new) =
+            self.set_command("migrate", words, |words| words.is_empty().then_some(why))
+        {
+            self.meta
+                .set_once("migrate", &mut self.migrate, new, COMBINE_COMMANDS_HELP);
         }
         self
     }
@@ -77,7 +83,7 @@ impl Service {
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn entrypoint<T: IntoValue>(mut self, words: impl Arguments<T>) -> Self {
-        self.entrypoint = self.words("entrypoint", words, entrypoint_error);
+        self.entrypoint = self.set_command("entrypoint", words, entrypoint_error);
         self
     }
 
@@ -87,24 +93,25 @@ impl Service {
     #[track_caller]
     #[must_use = "a setter returns the component that it changed"]
     pub fn migrate_entrypoint<T: IntoValue>(mut self, words: impl Arguments<T>) -> Self {
-        self.migrate_entrypoint = self.words("migrate_entrypoint", words, entrypoint_error);
+        self.migrate_entrypoint = self.set_command("migrate_entrypoint", words, entrypoint_error);
         self
     }
 
-    /// `unfit` says why the option cannot have these words.
+    /// `validation_error` says why the option cannot have these words.
     #[track_caller]
-    fn words<T: IntoValue>(
+    fn set_command<T: IntoValue>(
         &mut self,
         option: &'static str,
         args: impl Arguments<T>,
-        unfit: impl Fn(&[Value]) -> Option<&'static str>,
+        validation_error: impl Fn(&[Value]) -> Option<&'static str>,
     ) -> Option<Setting<WordList>> {
-        const PRIVATE: &str = "a word has characters of a Unicode private use area; leave them out";
+        const PRIVATE_USE_ERROR: &str =
+            "a word has characters of a Unicode private use area; leave them out";
         let origin = Origin::caller();
         let args = Vec::from_iter(args.arguments().map(IntoValue::into_value));
         let has_tokens = args.iter().flat_map(Value::texts).any(has_token_characters);
-        let args = match unfit(&args).or(has_tokens.then_some(PRIVATE)) {
-            Some(why) => refused(&args.first().map_or_default(outline), why),
+        let args = match validation_error(&args).or(has_tokens.then_some(PRIVATE_USE_ERROR)) {
+            Some(why) => rejected_inputs(&args.first().map_or_default(outline), why),
             None => Input::Valid(WordList(args)),
         };
         let args = self.meta.accept(option, args, &origin)?;
@@ -155,7 +162,7 @@ impl Service {
 }
 
 /// The words of a command on one target; empty if it is not set.
-pub(super) fn resolved(
+pub(super) fn resolve_command(
     command: Option<&Setting<WordList>>,
     resolve: impl FnMut(&Value) -> Text,
 ) -> Vec<Text> {
@@ -187,25 +194,25 @@ fn outline(word: &Value) -> String {
 }
 
 /// The words of a command as one value, for the rules that read text.
-pub(super) fn joined(args: &[Value]) -> Value {
+pub(super) fn join_words(args: &[Value]) -> Value {
     let line = args.iter().cloned().reduce(|line, word| line + " " + word);
     line.unwrap_or_default()
 }
 
 /// Records a command in `settings.txt`.
-pub(super) fn record(leaves: &mut Leaves, field: &str, args: &[Value]) {
-    leaves.command(field, &Vec::from_iter(args.iter().map(Value::in_full)));
+pub(super) fn record_command(leaves: &mut Leaves, field: &str, args: &[Value]) {
+    leaves.command(field, &Vec::from_iter(args.iter().map(Value::full_text)));
 }
 
 impl fmt::Display for WordList {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        joined(&self.0).fmt(f)
+        join_words(&self.0).fmt(f)
     }
 }
 
 impl Nested for WordList {
     fn leaves(&self, leaves: &mut Leaves) {
-        record(leaves, "", &self.0);
+        record_command(leaves, "", &self.0);
     }
 }
 
@@ -221,15 +228,15 @@ Pass a secret in a variable or a file, and tell the program where it is:
     .file("/secrets/admin", &admin_password)
     .setup(args!["shop", "create-owner", "--password-file", "/secrets/admin", "--port", Own::port("http")])"#,
     source: "proc(5): /proc/PID/cmdline is readable by all users",
-    check: Check::Described(secret_arguments),
+    check: Check::Described(check_secret_arguments),
 };
 
-fn secret_arguments(view: &View<'_>, report: &mut Report) {
+fn check_secret_arguments(view: &View<'_>, report: &mut Report) {
     let declared = view.by_name();
     let endpoint = |to: &EndpointRef| declared.get(&to.component)?.endpoint(&to.endpoint);
     let has_login = |to: &EndpointRef| {
         let last =
-            endpoint(to).and_then(|found| found.behind.as_ref().map_or(Some(found), endpoint));
+            endpoint(to).and_then(|found| found.backend.as_ref().map_or(Some(found), endpoint));
         last.is_some_and(|last| last.login.is_some())
     };
     let secret = |part: &Part| {

@@ -7,12 +7,12 @@ use crate::component::{Value, did_you_mean};
 use crate::literal::{AbsPath, Input, Size};
 use crate::model::Setting;
 use crate::plan::{CAPABILITIES, Container, HostMount, Text, checked};
-use crate::product::service::command::resolved;
-use crate::product::service::{Service, refused};
+use crate::product::service::command::resolve_command;
+use crate::product::service::{Service, rejected_inputs};
 use crate::report::Origin;
 
 /// What root needs to prepare files, become another user and signal that user's processes.
-const TO_DROP_PRIVILEGES: [&str; 6] = [
+const PRIVILEGE_DROP_CAPABILITIES: [&str; 6] = [
     "CHOWN",
     "DAC_OVERRIDE",
     "FOWNER",
@@ -207,15 +207,18 @@ impl Service {
     pub(super) fn container(&self, mut resolve: impl FnMut(&Value) -> Text) -> Container {
         let setup = self.setup.as_ref().filter(|_| self.schedule.is_none());
         let named = self.capabilities.iter().map(|set| set.value);
-        let implied = self.drops_to_user.iter().flat_map(|_| TO_DROP_PRIVILEGES);
+        let implied = self
+            .drops_to_user
+            .iter()
+            .flat_map(|_| PRIVILEGE_DROP_CAPABILITIES);
         let sized = self.sized_scratch.iter().map(|set| &set.value);
         let read = self.read_only_shares.iter();
         let anonymous = self.anonymous_volumes.iter();
         Container {
             has_unknown_image: true,
-            entrypoint: resolved(self.entrypoint.as_ref(), &mut resolve),
-            migration_entrypoint: resolved(self.entrypoint_of_migration(), &mut resolve),
-            setup: resolved(setup, &mut resolve),
+            entrypoint: resolve_command(self.entrypoint.as_ref(), &mut resolve),
+            migration_entrypoint: resolve_command(self.entrypoint_of_migration(), &mut resolve),
+            setup: resolve_command(setup, &mut resolve),
             has_own_init: self.own_init_or_default().value,
             capabilities: named.chain(implied).collect(),
             allows_setuid: self.allow_setuid_or_default().value,
@@ -242,7 +245,7 @@ fn capability(text: &str) -> Input<&'static str> {
         Some(known) => Input::Valid(known),
         None => {
             let help = did_you_mean(name, known(), "name each one, such as `NET_RAW`".to_owned());
-            refused(text, format!("Linux has no such capability; {help}"))
+            rejected_inputs(text, format!("Linux has no such capability; {help}"))
         }
     }
 }
@@ -257,7 +260,7 @@ fn host_name(text: String) -> Input<String> {
     };
     match text.len() <= HOST_NAME_MAX && text.split('.').all(is_label) {
         true => Input::Valid(text),
-        false => refused(
+        false => rejected_inputs(
             &text,
             "a host name has at most 64 letters, digits, `-` and dots; write one such as `mail.example.com`",
         ),

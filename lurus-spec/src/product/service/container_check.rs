@@ -6,7 +6,7 @@ use std::iter::successors;
 use crate::component::{Check, Rule, View, did_you_mean, name_of};
 use crate::literal::{AbsPath, Size};
 use crate::plan::{Tls, checked};
-use crate::product::service::{MEMORY, Service};
+use crate::product::service::{DEFAULT_MEMORY, Service};
 use crate::report::{Origin, Report};
 
 pub(super) const MOUNTS: Rule = Rule {
@@ -16,7 +16,7 @@ pub(super) const MOUNTS: Rule = Rule {
 as `/usr`. Nothing can be mounted below a file. A `.file(…)` hides only the file of that name, and may be inside a volume or a scratch
 directory."#,
     source: "mount(2): a mount hides the directory's previous contents",
-    check: Check::Described(mounts),
+    check: Check::Described(check_mounts),
 };
 
 pub(super) const SETTINGS: Rule = Rule {
@@ -29,7 +29,7 @@ excludes any other `.user(…)`.
 A limit of 0 means no limit to the kernel. Scratch directories are in memory, and count against `.memory(…)`: an instance that fills
 larger ones is killed."#,
     source: "tmpfs(5); capabilities(7)",
-    check: Check::Described(settings),
+    check: Check::Described(check_settings),
 };
 
 pub(super) const HOST_ACCESS: Rule = Rule {
@@ -41,11 +41,11 @@ and the secrets of every store on that host.
 
 If the application needs it, give it a host without stores, and accept the warning.",
     source: "unix(7); capabilities(7)",
-    check: Check::Described(host_access),
+    check: Check::Described(check_host_access),
 };
 
 /// Directories without which no program starts.
-pub(super) const NEEDED: [&str; 12] = [
+pub(super) const ESSENTIAL_DIRECTORIES: [&str; 12] = [
     "/bin",
     "/dev",
     "/etc",
@@ -74,7 +74,7 @@ enum Mount {
     File,
 }
 
-fn mounts(view: &View<'_>, report: &mut Report) {
+fn check_mounts(view: &View<'_>, report: &mut Report) {
     for (service, _) in view.all::<Service>() {
         let name = name_of(service);
         let tmp: AbsPath = checked("/tmp");
@@ -125,7 +125,9 @@ fn mounts(view: &View<'_>, report: &mut Report) {
             let mut parents = successors(path.parent(), AbsPath::parent);
             let file = parents.find_map(|parent| files.get(parent.as_str()).copied());
             if kind != Mount::Volume
-                && (NEEDED.contains(&path.as_str()) || is_in("/proc") || is_in(Tls::MOUNT))
+                && (ESSENTIAL_DIRECTORIES.contains(&path.as_str())
+                    || is_in("/proc")
+                    || is_in(Tls::MOUNT))
             {
                 report.push(refuse("this would hide what the program needs there").help(match kind {
                     Mount::Scratch => format!("write the directory that the program writes to, such as `/var/cache/{name}`, or `.writable_root()`"),
@@ -146,7 +148,7 @@ fn mounts(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn settings(view: &View<'_>, report: &mut Report) {
+fn check_settings(view: &View<'_>, report: &mut Report) {
     for (service, _) in view.all::<Service>() {
         let name = name_of(service);
         let mut refuse = |option: &str, origin: &Origin, why: &str, help: &str| {
@@ -289,7 +291,7 @@ fn settings(view: &View<'_>, report: &mut Report) {
         let sizes = service.sized_scratch.iter().map(|set| set.value.size);
         let (all, memory) = (
             sizes.fold(Size::of_bytes(0), Size::saturating_add),
-            service.meta.memory_or(MEMORY),
+            service.meta.memory_or(DEFAULT_MEMORY),
         );
         if let Some(last) = service.sized_scratch.last().filter(|_| all >= memory) {
             report.push(
@@ -302,7 +304,7 @@ fn settings(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn host_access(view: &View<'_>, report: &mut Report) {
+fn check_host_access(view: &View<'_>, report: &mut Report) {
     const CAPABILITIES: [&str; 6] = [
         "BPF",
         "DAC_READ_SEARCH",
@@ -312,8 +314,9 @@ fn host_access(view: &View<'_>, report: &mut Report) {
         "SYS_RAWIO",
     ];
     // Where daemons that run as root have their sockets and their data.
-    const SYSTEM: [&str; 5] = ["/run", "/run/containerd", "/var", "/var/lib", "/var/run"];
-    let is_system = |path: &AbsPath| SYSTEM.contains(&path.as_str());
+    const SYSTEM_DIRECTORIES: [&str; 5] =
+        ["/run", "/run/containerd", "/var", "/var/lib", "/var/run"];
+    let is_system = |path: &AbsPath| SYSTEM_DIRECTORIES.contains(&path.as_str());
     for (service, _) in view.all::<Service>() {
         let granted = service
             .capabilities

@@ -4,9 +4,9 @@ use crate::component::Value;
 use crate::literal::__private::MAX_TEXT_BYTES;
 use crate::literal::EnvName;
 use crate::product::common::MAX_ENTRIES;
-use crate::product::service::{Service, refused};
+use crate::product::service::{Service, rejected_inputs};
 use crate::report::Origin;
-use crate::text_file::{Dialect, variables};
+use crate::text_file::{Dialect, parse_variables};
 
 impl Service {
     /// Calls [`env`](Self::env) for each `NAME=value` line: `.env_file(include_str!("web.env"))`. The text is committed, so it is no
@@ -18,12 +18,15 @@ impl Service {
     pub fn env_file(mut self, text: &str) -> Self {
         if text.len() > MAX_TEXT_BYTES {
             let why = "the env file is larger than 4 MiB; check that it is the intended file";
-            self.meta
-                .accept::<()>("env", refused("the env file", why), &Origin::caller());
+            self.meta.accept::<()>(
+                "env",
+                rejected_inputs("the env file", why),
+                &Origin::caller(),
+            );
             return self;
         }
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
-        for (number, variable) in variables(&text, Dialect::Quoted) {
+        for (number, variable) in parse_variables(&text, Dialect::Quoted) {
             if self.has_too_many_variables() || self.meta.refused.len() > MAX_ENTRIES {
                 break;
             }
@@ -40,7 +43,7 @@ impl Service {
                         "{line} of the env file is no `NAME=value` on one line without escapes; set this variable with `.env(…)`"
                     );
                     self.meta
-                        .accept::<()>("env", refused(&line, why), &Origin::caller());
+                        .accept::<()>("env", rejected_inputs(&line, why), &Origin::caller());
                 }
             }
         }

@@ -14,7 +14,7 @@ use crate::plan::{
 };
 use crate::product::service::container_check::is_within;
 use crate::product::service::placeholders::Placeholders;
-use crate::product::service::{Service, refused};
+use crate::product::service::{Service, rejected_inputs};
 use crate::report::Origin;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub(super) struct MountedFile {
 
 /// A value for a placeholder in files.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Fill {
+pub(super) struct Substitution {
     pub(super) placeholder: String,
     pub(super) value: Value,
 }
@@ -58,19 +58,19 @@ impl Nested for MountedFile {
     fn leaves(&self, leaves: &mut Leaves) {
         let Self { path, value } = self;
         leaves.key(path);
-        leaves.digest("", &value.in_full());
+        leaves.digest("", &value.full_text());
         for part in value.parts() {
             if !matches!(
                 part,
                 Part::Text(_) | Part::Transport { .. } | Part::WithTls { .. }
             ) {
-                leaves.item("contains", &value.part_in_full(part));
+                leaves.item("contains", &value.full_part_text(part));
             }
         }
     }
 }
 
-impl fmt::Display for Fill {
+impl fmt::Display for Substitution {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
@@ -81,7 +81,7 @@ impl fmt::Display for Fill {
     }
 }
 
-impl Nested for Fill {
+impl Nested for Substitution {
     fn leaves(&self, leaves: &mut Leaves) {
         let Self { placeholder, value } = self;
         leaves.key(placeholder);
@@ -122,7 +122,7 @@ impl Service {
     pub fn fill(mut self, placeholder: &str, value: impl IntoValue) -> Self {
         let origin = Origin::caller();
         let placeholder = match placeholder.is_empty() || placeholder.contains(char::is_control) {
-            true => refused(
+            true => rejected_inputs(
                 placeholder,
                 "a placeholder is a text on one line; write one such as `@PASSWORD@`",
             ),
@@ -131,7 +131,7 @@ impl Service {
         if let Some(placeholder) = self.meta.accept("fill", placeholder, &origin) {
             let value = value.into_value();
             self.fills
-                .push(Setting::new(Fill { placeholder, value }, origin));
+                .push(Setting::new(Substitution { placeholder, value }, origin));
         }
         self
     }
@@ -171,7 +171,7 @@ impl Service {
     }
 
     /// The bytes of text that each file has once its placeholders are replaced. Empty if there are no placeholders.
-    pub(in crate::product) fn filled_sizes(&self) -> impl Iterator<Item = (usize, &Origin)> {
+    pub(in crate::product) fn substituted_sizes(&self) -> impl Iterator<Item = (usize, &Origin)> {
         let sizes = self.placeholders(|value| value.texts().map(str::len).sum::<usize>());
         let files = self.files.iter().filter(|_| !self.fills.is_empty());
         files.map(move |set| {
@@ -213,10 +213,10 @@ impl Service {
         let mut lowered = LoweredFiles::default();
         let mut directories: BTreeMap<AbsPath, Vec<ConfigFile>> = BTreeMap::new();
         for MountedFile { path, value } in self.files.iter().map(|set| &set.value) {
-            let text = filled(&resolve(value), &fills);
+            let text = substitute_placeholders(&resolve(value), &fills);
             let has_secrets = text.secrets().next().is_some();
             let body = if has_secrets {
-                Body::Plain(template(&text, &is_given, &mut lowered.secrets))
+                Body::Plain(secret_template(&text, &is_given, &mut lowered.secrets))
             } else if text.placeholders().next().is_some() {
                 Body::Plain(text)
             } else {
@@ -264,7 +264,7 @@ impl Service {
     }
 }
 
-fn filled(text: &Text, fills: &Placeholders<'_, Text>) -> Text {
+fn substitute_placeholders(text: &Text, fills: &Placeholders<'_, Text>) -> Text {
     let mut pieces = Vec::new();
     for piece in text.pieces() {
         let Piece::Literal(literal) = piece else {
@@ -280,12 +280,12 @@ fn filled(text: &Text, fills: &Placeholders<'_, Text>) -> Text {
 }
 
 /// The text with a mark for each secret, which is added to `secrets`. A mark without a name stands for the author's own `@secret:`.
-fn template(
+fn secret_template(
     text: &Text,
     is_given: &impl Fn(&SecretName) -> bool,
     secrets: &mut BTreeMap<EnvName, Text>,
 ) -> Text {
-    let mark = |name: &str| format!("{}{name}@", FileMount::MARK);
+    let mark = |name: &str| format!("{}{name}@", FileMount::SECRET_MARKER);
     let mut before = String::new();
     let is_text = |piece: &Piece| matches!(piece, Piece::Literal(_));
     let runs = text
@@ -295,7 +295,7 @@ fn template(
         let [Piece::Placeholder(symbol)] = run else {
             let literal = Text::from_iter(run.iter().cloned()).tokens();
             before += &literal;
-            return Piece::Literal(literal.replace(FileMount::MARK, &mark("")));
+            return Piece::Literal(literal.replace(FileMount::SECRET_MARKER, &mark("")));
         };
         let SymbolSubject::Secret(secret, _) = symbol.subject() else {
             return Piece::Placeholder(symbol.clone());
@@ -307,7 +307,7 @@ fn template(
             .unwrap_or_default();
         let plain = Symbol::Secret(secret.clone());
         let escaped = Text::from_iter([Piece::Literal(word.to_owned()), Piece::Placeholder(plain)])
-            .in_urls(is_given);
+            .encode_url_secrets(is_given);
         let spelling = escaped
             .secrets()
             .next()

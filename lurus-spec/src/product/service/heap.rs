@@ -2,7 +2,7 @@
 
 use crate::component::{Check, Rule, View, name_of};
 use crate::literal::Size;
-use crate::product::service::{MEMORY, Service};
+use crate::product::service::{DEFAULT_MEMORY, Service};
 use crate::report::Report;
 
 pub(super) const HEAP: Rule = Rule {
@@ -21,10 +21,10 @@ const MIB: u64 = 1 << 20;
 fn check(view: &View<'_>, report: &mut Report) {
     for (service, _) in view.all::<Service>() {
         let (name, meta) = (name_of(service), &service.meta);
-        let limit = meta.memory_or(MEMORY);
+        let limit = meta.memory_or(DEFAULT_MEMORY);
         for typed in service.texts() {
             let heap = match typed.variable() {
-                Some("GOMEMLIMIT") => bytes(&typed.text()),
+                Some("GOMEMLIMIT") => parse_size(&typed.text()),
                 Some(_) | None => largest_heap(&typed.text()),
             };
             let Some(heap) = heap.filter(|heap| *heap >= limit.bytes()) else {
@@ -60,8 +60,8 @@ fn largest_heap(text: &str) -> Option<u64> {
         let word = word.replace('_', "-");
         let after = |flag: &str| Some(word.split_once(flag)?.1);
         match after("--max-old-space-size=") {
-            Some(mebibytes) => bytes(mebibytes)?.checked_mul(MIB),
-            None => bytes(
+            Some(mebibytes) => parse_size(mebibytes)?.checked_mul(MIB),
+            None => parse_size(
                 ["-Xmx", "-Xms", "-XX:MaxHeapSize="]
                     .into_iter()
                     .find_map(after)?,
@@ -72,7 +72,7 @@ fn largest_heap(text: &str) -> Option<u64> {
 }
 
 /// `512m`, `1G`, `900MiB`
-fn bytes(size: &str) -> Option<u64> {
+fn parse_size(size: &str) -> Option<u64> {
     let (number, unit) = size.split_at(size.bytes().take_while(u8::is_ascii_digit).count());
     let shift = match unit {
         "" | "B" => 0,

@@ -23,16 +23,16 @@ Use the values of the component, and join them with text where the program wants
 
 For a service that is added later, write `Service::named("web").url()`."#,
     source: "the meaning of a flow: connections without one are not allowed",
-    check: Check::Described(literal_addresses),
+    check: Check::Described(check_literal_addresses),
 };
 
 const LOOPBACK: [&str; 2] = ["localhost", "127.0.0.1"];
 
 /// A host in a text, and the port after it.
-type Mention<'t> = (&'t str, Option<u16>);
+type HostMention<'t> = (&'t str, Option<u16>);
 
 /// The hosts that a variable names: before a port, after `://` or `@`, or alone if the variable's name says that it is one.
-fn mentions<'t>(variable: &str, text: &'t str) -> Vec<Mention<'t>> {
+fn host_mentions<'t>(variable: &str, text: &'t str) -> Vec<HostMention<'t>> {
     let is_part = |c: char| c.is_ascii_alphanumeric() || ".-_".contains(c);
     let variable = variable.to_ascii_uppercase();
     let is_host = variable.ends_with("HOST")
@@ -58,7 +58,7 @@ fn mentions<'t>(variable: &str, text: &'t str) -> Vec<Mention<'t>> {
 /// Whether clients log in to a component, or to one behind it.
 fn is_store(declaration: &Declaration) -> bool {
     let mut endpoints = declaration.endpoints.iter();
-    !declaration.fronts.is_empty() || endpoints.any(|it| it.login.is_some() || it.behind.is_some())
+    !declaration.fronts.is_empty() || endpoints.any(|it| it.login.is_some() || it.backend.is_some())
 }
 
 /// Whether a mention in this text means the component. Files and commands have many words before a colon, and so need more evidence
@@ -67,7 +67,7 @@ fn refers_to(
     view: &View<'_>,
     component: &dyn Component,
     declaration: &Declaration,
-    (host, port): Mention<'_>,
+    (host, port): HostMention<'_>,
     text: &str,
     in_variable: bool,
 ) -> bool {
@@ -127,7 +127,7 @@ fn help(
     }
 }
 
-fn literal_addresses(view: &View<'_>, report: &mut Report) {
+fn check_literal_addresses(view: &View<'_>, report: &mut Report) {
     let mut reported = BTreeSet::new();
     for (service, _) in view.all::<Service>() {
         let name = name_of(service);
@@ -144,7 +144,7 @@ fn literal_addresses(view: &View<'_>, report: &mut Report) {
         };
         for typed in service.texts() {
             let (text, variable, place) = (typed.text(), typed.variable(), &typed.location);
-            let mut named = mentions(variable.unwrap_or_default(), &text);
+            let mut named = host_mentions(variable.unwrap_or_default(), &text);
             named
                 .retain(|(host, port)| !(LOOPBACK.contains(host) && port.is_some_and(is_own_port)));
             let found = named.into_iter().find_map(|mention| {
@@ -185,7 +185,7 @@ mod tests {
 
     #[test]
     fn hosts_are_found_where_a_program_would_read_one() {
-        let cases: [(&str, &str, &[Mention<'_>]); 8] = [
+        let cases: [(&str, &str, &[HostMention<'_>]); 8] = [
             ("DB_HOST", "10.0.0.2", &[("10.0.0.2", None)]),
             ("PGHOST", "pg", &[("pg", None)]),
             ("URL", "redis://cache/0", &[("cache", None)]),
@@ -196,7 +196,7 @@ mod tests {
             ("CACHE_STORE", "cache", &[]),
         ];
         for (variable, text, hosts) in cases {
-            assert_eq!(mentions(variable, text), hosts, "{variable}={text}");
+            assert_eq!(host_mentions(variable, text), hosts, "{variable}={text}");
         }
     }
 }

@@ -6,8 +6,8 @@ use crate::component::{EndpointRef, Lowering, Own, Part, Value};
 use crate::literal::EnvName;
 use crate::localization::Words;
 use crate::plan::{Container, Kind, PortName, Resources, Stop, Symbol, TaskRuns, Text, Workload};
-use crate::product::service::command::resolved;
-use crate::product::service::{MEMORY, Service};
+use crate::product::service::command::resolve_command;
+use crate::product::service::{DEFAULT_MEMORY, Service};
 use crate::yaml::{Node, map, seq};
 
 pub(super) fn is_stateless(service: &Service) -> bool {
@@ -31,12 +31,12 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
     let name = &meta.name.value;
     let mut host_names = BTreeMap::new();
     let mut resolve = |value: &Value| service.resolve(value, lowering, &mut host_names);
-    let files = service.lowered_files(&mut resolve, |secret| lowering.is_provided(secret));
+    let files = service.lowered_files(&mut resolve, |secret| lowering.is_external_secret(secret));
     let env: BTreeMap<EnvName, Text> = service
         .environment()
         .map(|(variable, value, _)| (variable.clone(), resolve(&value)))
         .collect();
-    let runs = service.runs();
+    let runs = service.scheduled_runs();
     let summary = if let Some(TaskRuns { schedule, .. }) = &runs {
         Words::new(
             format!("runs an application on a schedule: {schedule}"),
@@ -64,16 +64,16 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
         Resources {
             shared_memory: service.shared_memory.as_ref().map(|set| set.value),
             open_files: service.open_files_or_default().value,
-            ..Resources::of(meta, MEMORY)
+            ..Resources::of(meta, DEFAULT_MEMORY)
         },
     );
-    let command = resolved(service.command.as_ref(), &mut resolve);
+    let command = resolve_command(service.command.as_ref(), &mut resolve);
     let migration = service.migration(&mut resolve);
     let container = Container {
         files: files.mounts,
         ..service.container(&mut resolve)
     };
-    let own_address = |port: &PortName| match service.fixed(port) {
+    let own_address = |port: &PortName| match service.fixed_port_number(port) {
         // The check runs inside the instance, which has its own network.
         Some(number) => format!("127.0.0.1:{number}"),
         None => format!("{}:{}", Symbol::OwnAddress, Symbol::OwnPort(port.clone())),
@@ -95,14 +95,14 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
         health,
         // Without a check of its own, an instance must at least listen.
         gate: service
-            .ready()
+            .readiness_probe()
             .or_else(|| super::Check::tcp().probe(first_tcp)),
         start_timeout: service.start_timeout.as_ref().map(|set| set.value),
         migration,
-        live: live.and_then(|set| set.value.probe(first)),
+        liveness: live.and_then(|set| set.value.probe(first)),
         stop: Stop {
             signal: None,
-            grace: service.grace(),
+            grace: service.stop_grace_period(),
             needed: service.time_to_stop(),
         },
         // A program that runs as the first process (PID 1) ignores the stop signal unless it was written for that.
@@ -110,7 +110,7 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
         read_only: !service.writable_root_or_default().value,
         volumes: service.own_volumes(),
         shared_volumes: service.shared_volumes(),
-        every_address: !service.public.is_empty(),
+        binds_all_addresses: !service.public.is_empty(),
         published: service.public.iter().map(|set| set.value.into()).collect(),
         scratch,
         scratch_programs,
@@ -132,7 +132,7 @@ fn connections(service: &Service, env: &BTreeMap<EnvName, Text>, lowering: &Lowe
     }
     let mut sections: BTreeMap<String, BTreeMap<String, Node>> = BTreeMap::new();
     for (variable, value, _) in service.environment() {
-        let Some(text) = env.get(variable).filter(|text| !text.is_of_one_member()) else {
+        let Some(text) = env.get(variable).filter(|text| !text.is_member_specific()) else {
             continue;
         };
         let lower_case = variable.as_str().to_ascii_lowercase();
@@ -140,7 +140,7 @@ fn connections(service: &Service, env: &BTreeMap<EnvName, Text>, lowering: &Lowe
             1 => lower_case,
             _ => variable.to_string(),
         };
-        let (section, key) = subject(service, &value, lowering)
+        let (section, key) = section_and_key(service, &value, lowering)
             .unwrap_or_else(|| ("settings".to_owned(), plain.clone()));
         let section = sections.entry(section).or_default();
         let key = if section.contains_key(&key) {
@@ -148,7 +148,7 @@ fn connections(service: &Service, env: &BTreeMap<EnvName, Text>, lowering: &Lowe
         } else {
             key
         };
-        section.insert(key, node(&value, text));
+        section.insert(key, yaml_value(&value, text));
     }
     map(sections
         .into_iter()
@@ -156,7 +156,7 @@ fn connections(service: &Service, env: &BTreeMap<EnvName, Text>, lowering: &Lowe
 }
 
 /// Addresses are a list, everything else is text.
-fn node(value: &Value, text: &Text) -> Node {
+fn yaml_value(value: &Value, text: &Text) -> Node {
     let tokens = text.tokens();
     match value.parts() {
         [Part::Addresses(_)] => seq(tokens.split(',').map(str::to_owned)),
@@ -165,18 +165,24 @@ fn node(value: &Value, text: &Text) -> Node {
 }
 
 /// The section and the key of a value that refers to an endpoint.
-fn subject(service: &Service, value: &Value, lowering: &Lowering<'_>) -> Option<(String, String)> {
+fn section_and_key(
+    service: &Service,
+    value: &Value,
+    lowering: &Lowering<'_>,
+) -> Option<(String, String)> {
     let endpoint = value.endpoints().next()?;
-    let inside = |part: &Part| matches!(part, Part::Inside { .. });
+    let inside = |part: &Part| matches!(part, Part::ResourceName { .. });
     let is_clickhouse = lowering.endpoint(endpoint)?.protocol == "clickhouse";
     let key = match value.parts() {
         [Part::Addresses(_)] => "addresses".to_owned(),
-        [Part::Authority(_)] => "authority".to_owned(),
+        [Part::CaFile(_)] => "authority".to_owned(),
         [Part::Host(_)] => "host".to_owned(),
         [Part::Port(_)] => "port".to_owned(),
         [Part::User(_) | Part::UserNamed { .. }] => "user".to_owned(),
         [Part::Password(_) | Part::PasswordOf { .. }] => "password".to_owned(),
-        [Part::Inside { .. }] | [Part::Inside { .. }, Part::Text(_)] => "name".to_owned(),
+        [Part::ResourceName { .. }] | [Part::ResourceName { .. }, Part::Text(_)] => {
+            "name".to_owned()
+        }
         [Part::Transport { .. } | Part::IfTls { .. }] => "tls".to_owned(),
         parts if parts.iter().any(inside) && bypasses_pooler(service, endpoint, lowering) => {
             "migration_dsn".to_owned()
@@ -187,7 +193,7 @@ fn subject(service: &Service, value: &Value, lowering: &Lowering<'_>) -> Option<
         }
         _ => "url".to_owned(),
     };
-    Some((section(endpoint, lowering)?, key))
+    Some((section_name(endpoint, lowering)?, key))
 }
 
 /// Whether the service also reaches the endpoint through a connection pooler, and this value bypasses the pooler. The
@@ -197,13 +203,13 @@ fn bypasses_pooler(service: &Service, endpoint: &EndpointRef, lowering: &Lowerin
         value.endpoints().any(|other| {
             lowering
                 .endpoint(other)
-                .is_some_and(|found| found.behind.as_ref() == Some(endpoint))
+                .is_some_and(|found| found.backend.as_ref() == Some(endpoint))
         })
     })
 }
 
 /// The section name for the component behind an endpoint, as applications call it.
-fn section(endpoint: &EndpointRef, lowering: &Lowering<'_>) -> Option<String> {
+fn section_name(endpoint: &EndpointRef, lowering: &Lowering<'_>) -> Option<String> {
     Some(match lowering.endpoint(endpoint)?.protocol {
         "postgresql" => "database".to_owned(),
         "redis" | "redis-cluster" => "redis".to_owned(),

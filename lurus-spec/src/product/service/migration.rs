@@ -2,14 +2,14 @@
 
 use crate::component::{Check, Rule, Value, View, name_of};
 use crate::plan::{Migration, Text};
-use crate::product::service::command::resolved;
+use crate::product::service::command::resolve_command;
 use crate::product::service::{Service, migration_session};
 use crate::report::Report;
 
 impl Service {
     pub(super) fn migration(&self, resolve: impl FnMut(&Value) -> Text) -> Option<Migration> {
         Some(Migration {
-            command: resolved(Some(self.migrate.as_ref()?), resolve),
+            command: resolve_command(Some(self.migrate.as_ref()?), resolve),
             timeout: self.migrate_timeout_or_default().value,
         })
     }

@@ -12,7 +12,7 @@ use crate::report::{Diagnostic, Origin};
 /// A connection of a service to PostgreSQL.
 struct Connection {
     /// The server or a pool, as the service names it.
-    named: EndpointRef,
+    target: EndpointRef,
     server: EndpointRef,
     pools_transactions: bool,
     origin: Origin,
@@ -99,7 +99,7 @@ pub(super) fn findings(rule: &Rule, view: &View<'_>, service: &Service) -> Vec<D
     for (proxy, declaration) in view.all::<HaProxy>() {
         let mut fronts = declaration.fronts.iter();
         let is_between = fronts.any(|front| writable.iter().any(|it| it.server == front.endpoint));
-        let (idle, origin) = proxy.silence().into_parts();
+        let (idle, origin) = proxy.effective_session_timeout().into_parts();
         if is_between && idle < timeout {
             let proxy = name_of(proxy);
             found.push(
@@ -140,14 +140,14 @@ fn without_clickhouse_owner(view: &View<'_>, service: &Service) -> Option<Need> 
 
 fn connections(view: &View<'_>, service: &Service) -> Vec<Connection> {
     let connections = service.needs().into_iter().filter_map(|need| {
-        let named = need.endpoint;
+        let target = need.endpoint;
         let endpoint = view
-            .declaration(&named.component)?
-            .endpoint(&named.endpoint)?;
-        let server = endpoint.behind.as_ref().unwrap_or(&named).clone();
+            .declaration(&target.component)?
+            .endpoint(&target.endpoint)?;
+        let server = endpoint.backend.as_ref().unwrap_or(&target).clone();
         let has_role = server.endpoint == PRIMARY || server.endpoint == REPLICA;
         (endpoint.protocol == "postgresql" && has_role).then_some(Connection {
-            named,
+            target,
             server,
             pools_transactions: endpoint.pools_transactions,
             origin: need.origin,
@@ -163,16 +163,16 @@ fn lacks_owner(
     connection: &Connection,
 ) -> Option<(String, String)> {
     let (mut users, mut databases) = (Vec::new(), Vec::new());
-    let here = &connection.named;
+    let target = &connection.target;
     for part in service.values().into_iter().flat_map(|value| value.parts()) {
-        if matches!(part, Part::Password(endpoint) if endpoint == here) {
+        if matches!(part, Part::Password(endpoint) if endpoint == target) {
             users.push(None);
         } else if let Part::PasswordOf { endpoint, user } = part
-            && endpoint == here
+            && endpoint == target
         {
             users.push(Some(user.as_str()));
-        } else if let Part::Inside { endpoint, name, .. } = part
-            && endpoint == here
+        } else if let Part::ResourceName { endpoint, name, .. } = part
+            && endpoint == target
         {
             databases.push(name.as_str());
         }

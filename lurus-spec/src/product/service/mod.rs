@@ -74,7 +74,7 @@ use crate::plan::{
 use crate::report::Origin;
 
 use container::SizedScratch;
-use file::{Fill, MountedFile};
+use file::{MountedFile, Substitution};
 use variable::MetricsEndpoint;
 
 pub(crate) use check::RULES;
@@ -222,7 +222,7 @@ pub struct Service {
         cost = "recreate",
         call = r#".fill("@PASSWORD@", pg.primary().password())"#
     )]
-    fills: Vec<Setting<Fill>>,
+    fills: Vec<Setting<Substitution>>,
     /// A secret of the service itself, and the environment variable that carries it. All instances share the secret. Its
     /// name is `<service>-<suffix>`.
     #[option(
@@ -509,7 +509,7 @@ const HTTP: &str = "http";
 const MAX_REPLICAS: u32 = 1000;
 
 /// The memory limit of an instance, unless the description sets one.
-const MEMORY: Size = Size::mib(256);
+const DEFAULT_MEMORY: Size = Size::mib(256);
 
 #[lurus_macros::manual]
 impl ServiceRef {
@@ -609,7 +609,7 @@ impl Service {
             Err(refusal) => refusal.text.clone(),
         };
         if let Some(why) =
-            too_long(&variable, &value).or_else(|| value.texts().find_map(value_error))
+            length_error(&variable, &value).or_else(|| value.texts().find_map(value_error))
         {
             self.meta.refused.push(Refused {
                 option: "env",
@@ -688,7 +688,7 @@ impl Service {
     #[must_use = "a setter returns the component that it changed"]
     pub fn series(mut self, exporter: &'static str, lines: &'static str) -> Self {
         let origin = Origin::caller();
-        let series = Series::read(exporter, lines);
+        let series = Series::parse(exporter, lines);
         if let Some(series) = self.meta.accept("series", series, &origin) {
             let new = Setting::new(series, origin);
             let help = "list all series in one call";
@@ -757,13 +757,13 @@ impl Service {
     }
 
     /// Its runs, if it has a schedule.
-    fn runs(&self) -> Option<TaskRuns> {
+    fn scheduled_runs(&self) -> Option<TaskRuns> {
         let schedule = self.schedule.as_ref()?.value.clone();
         let longest = self.timeout.as_ref().map(|set| set.value);
         Some(TaskRuns::new(schedule, longest))
     }
 
-    fn per_host(&self) -> u32 {
+    fn instances_per_host(&self) -> u32 {
         // Zero replicas is a finding of its own. Without members, every rule about placement would report one too. So are too many,
         // and nobody should wait for them.
         self.replicas_or_default().value.clamp(1, MAX_REPLICAS)
@@ -782,12 +782,12 @@ impl Service {
         }
     }
 
-    fn grace(&self) -> Duration {
+    fn stop_grace_period(&self) -> Duration {
         let longer = Duration::millis(self.time_to_stop().as_millis().saturating_add(5000));
         self.stop_grace.as_ref().map_or(longer, |set| set.value)
     }
 
-    fn ready(&self) -> Option<Probe> {
+    fn readiness_probe(&self) -> Option<Probe> {
         self.readiness
             .as_ref()
             .and_then(|set| set.value.probe(self.first_port()))
@@ -803,9 +803,9 @@ impl Service {
     ) -> Option<Health> {
         let tool = self.probe_with.as_ref()?;
         let timeout = self.probe_timeout_or_default().value;
-        let mut health = tool
-            .value
-            .health(self.ready().as_ref(), timeout, at, resolve)?;
+        let mut health =
+            tool.value
+                .health(self.readiness_probe().as_ref(), timeout, at, resolve)?;
         health.interval = self.probe_interval_or_default().value;
         health.retries = self.probe_retries_or_default().value;
         let headers = lowering.probe_headers(&self.meta.name.value);
@@ -820,7 +820,7 @@ impl Service {
     }
 
     /// The number on which the program listens for a port, if it is fixed.
-    fn fixed(&self, name: &str) -> Option<Port> {
+    fn fixed_port_number(&self, name: &str) -> Option<Port> {
         let mut fixed = self.fixed_ports.iter().map(|set| &set.value);
         fixed.find(|port| port.name == name).map(|port| port.port)
     }
@@ -867,12 +867,12 @@ impl Service {
         let (hosts, copies) = if self.is_singleton() || self.schedule.is_some() {
             (meta.hosts().get(..1).unwrap_or_default(), 1)
         } else {
-            (meta.hosts(), self.per_host())
+            (meta.hosts(), self.instances_per_host())
         };
         let hosts = hosts
             .iter()
             .flat_map(|host| (0..copies).map(move |_| *host));
-        let mut members = place_on(meta, site, &meta.name.value, hosts, MEMORY, &[]);
+        let mut members = place_on(meta, site, &meta.name.value, hosts, DEFAULT_MEMORY, &[]);
         for member in &mut members {
             member.ports = self.ports_of((member.index - 1) % copies);
             if self.schedule.is_some() {
@@ -915,7 +915,7 @@ fn value_error(text: &str) -> Option<String> {
 }
 
 /// Why Linux would not start a program with this variable. `MAX_ARG_STRLEN` includes the name, the `=` and a final zero.
-fn too_long(name: &str, value: &Value) -> Option<String> {
+fn length_error(name: &str, value: &Value) -> Option<String> {
     const MAX_ARG_STRLEN: usize = 128 * 1024;
     let longest_text = |part: &Part| Value::new([part.clone()]).texts().map(str::len).max();
     let length: usize = value.parts().iter().filter_map(longest_text).sum();
@@ -951,20 +951,20 @@ impl Component for Service {
             )
         };
         let instances = Group {
-            ready: self.ready(),
-            inside: self
+            readiness: self.readiness_probe(),
+            container_ports: self
                 .fixed_ports
                 .iter()
                 .map(|set| (set.value.name.into(), set.value.port))
                 .collect(),
-            datagrams: self.udp.iter().map(|set| set.value.into()).collect(),
+            udp_ports: self.udp.iter().map(|set| set.value.into()).collect(),
             task: self.schedule.is_some(),
             scheduled: self.schedule.is_some(),
             scale_out,
             ..Group::new(name.clone(), self.members(site))
         };
         let told = self
-            .runs()
+            .scheduled_runs()
             .filter(|_| site.monitored && site.exports_host_metrics);
         let endpoints = self.ports.iter().map(|set| {
             let port = set.value.name;
@@ -1011,7 +1011,7 @@ impl Component for Service {
             rule_groups: metrics
                 .iter()
                 .map(|_| monitoring::rules(name, instances.members.len()))
-                .chain(told.map(|runs| monitoring::of_runs(name, &runs)))
+                .chain(told.map(|runs| monitoring::scheduled_run_alerts(name, &runs)))
                 .collect(),
             dashboards: metrics
                 .iter()
@@ -1063,7 +1063,8 @@ impl Component for Service {
     }
 
     fn lower_details(&self, _lowering: &Lowering<'_>, details: &mut Details) {
-        let mut writer = details.about(&self.meta.name.value, crate::guarantees::Kind::Durability);
+        let mut writer =
+            details.fact_writer(&self.meta.name.value, crate::guarantees::Kind::Durability);
         if self.is_singleton() {
             writer.ensures("at most one instance");
         }
@@ -1074,7 +1075,7 @@ impl Component for Service {
     }
 }
 
-fn refused<T>(text: &str, why: impl Into<String>) -> Input<T> {
+fn rejected_inputs<T>(text: &str, why: impl Into<String>) -> Input<T> {
     Input::Refused(Refusal {
         text: text.to_owned(),
         why: why.into(),

@@ -2,11 +2,11 @@
 
 use crate::component::monitoring::{Alert, Dashboard, Panel, RuleGroup, Severity, Unit};
 use crate::literal::{Duration, Name};
-use crate::plan::{EXIT_STATUS, TaskRuns};
+use crate::plan::{EXIT_STATUS_SERIES, TaskRuns};
 
 /// The alerts of a service with this number of instances.
 pub(super) fn rules(name: &Name, instances: usize) -> RuleGroup {
-    let meanwhile = if instances > 1 {
+    let impact_note = if instances > 1 {
         format!("The other instances of {name} keep serving.")
     } else {
         format!("It is the only instance, so {name} is unavailable.")
@@ -24,7 +24,7 @@ pub(super) fn rules(name: &Name, instances: usize) -> RuleGroup {
             .says(
                 "Service instance {{ $labels.instance }} is down",
                 format!(
-                    "{meanwhile} Check the instance's logs. It restarts automatically if its process exits."
+                    "{impact_note} Check the instance's logs. It restarts automatically if its process exits."
                 ),
             )
             .fires(
@@ -53,9 +53,9 @@ pub(super) fn rules(name: &Name, instances: usize) -> RuleGroup {
 }
 
 /// The alerts of a service with a schedule: its last run failed, or none has succeeded for too long.
-pub(super) fn of_runs(name: &Name, runs: &TaskRuns) -> RuleGroup {
+pub(super) fn scheduled_run_alerts(name: &Name, runs: &TaskRuns) -> RuleGroup {
     let (schedule, late) = (&runs.schedule, runs.overdue_after.as_secs());
-    let status = format!("{EXIT_STATUS}{{task=\"$name\",instance=\"a\",host=\"h\"}}");
+    let status = format!("{EXIT_STATUS_SERIES}{{task=\"$name\",instance=\"a\",host=\"h\"}}");
     let mtime = "node_textfile_mtime_seconds{file=\"/told/$name.prom\",instance=\"a\",host=\"h\"}";
     // The clock of an alert test starts at 0.
     let at = |age: u64| format!("-{age}x60");
@@ -66,7 +66,7 @@ pub(super) fn of_runs(name: &Name, runs: &TaskRuns) -> RuleGroup {
                 "TaskFailed",
                 Severity::Warning,
                 Duration::minutes(1),
-                format!("{EXIT_STATUS}{{task=\"$name\"}} != 0"),
+                format!("{EXIT_STATUS_SERIES}{{task=\"$name\"}} != 0"),
             )
             .says(
                 format!("the last run of {name} failed"),

@@ -7,14 +7,14 @@ use serde_json::json;
 use crate::component::{Lowering, Peer, Value};
 use crate::plan::{PortName, Procedure, Text, quote_for_runbook, runbook};
 use crate::product::service::Service;
-use crate::product::service::command::resolved;
+use crate::product::service::command::resolve_command;
 
 pub(super) fn operations(service: &Service, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let name = &service.meta.name.value;
     let [first, others @ ..] = lowering.members(name) else {
         return Vec::new();
     };
-    if let Some(runs) = service.runs() {
+    if let Some(runs) = service.scheduled_runs() {
         let data = json!({
             "name": name,
             "host": first.host,
@@ -30,7 +30,7 @@ pub(super) fn operations(service: &Service, lowering: &Lowering<'_>) -> Vec<Proc
         let unnamed = first
             .port(port)
             .filter(|_| lowering.is_interchangeable(name));
-        if let Some(number) = service.fixed(port).or(unnamed) {
+        if let Some(number) = service.fixed_port_number(port).or(unnamed) {
             return format!("127.0.0.1:{number}");
         }
         let peers = lowering.peers(name, port);
@@ -55,9 +55,9 @@ pub(super) fn operations(service: &Service, lowering: &Lowering<'_>) -> Vec<Proc
         "several": !others.is_empty(),
         "readiness": readiness.map(|set| set.value.to_string()),
         "health": health,
-        "setup": setup.map(|_| quote_for_runbook(resolved(setup, resolve).iter().map(Text::tokens))),
+        "setup": setup.map(|_| quote_for_runbook(resolve_command(setup, resolve).iter().map(Text::tokens))),
         "drain": service.drain_time().to_string(),
-        "grace": service.grace().to_string(),
+        "grace": service.stop_grace_period().to_string(),
     });
     runbook(
         include_str!("runbook.md.hbs"),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::component::{Check, Rule, View, name_of, ticked};
+use crate::component::{Check, Rule, View, backticked, name_of};
 use crate::literal::Name;
 use crate::model::HostRef;
 use crate::product::service::{Service, session_pools, url};
@@ -26,7 +26,7 @@ so the pools of each host are compared with that too. In session mode, PgBouncer
 
 Most libraries read a pool of 0 as no limit: declare how many connections there can be.",
     source: "PostgreSQL 16, max_connections; redis.conf, maxclients: each other member of a cluster uses two of them; 32 are reserved for exporters, replicas and operators",
-    check: Check::Described(pools),
+    check: Check::Described(check_pools),
 };
 
 pub(super) const OPTIONS: Rule = Rule {
@@ -37,10 +37,10 @@ cannot pass them on, even in session mode, so it refuses the connection.
 
 Connect to the server for such work, with `pg.primary().dsn(…)`. Or set the value for the role: `ALTER ROLE app SET lock_timeout = '2s'`."#,
     source: "PgBouncer, ignore_startup_parameters; seen with 1.26: unsupported startup parameter in options",
-    check: Check::Described(options),
+    check: Check::Described(check_pool_options),
 };
 
-fn pools(view: &View<'_>, report: &mut Report) {
+fn check_pools(view: &View<'_>, report: &mut Report) {
     check_proxy_limits(view, report);
     session_pools::check(&POOLS, view, report);
     let declared = view.by_name();
@@ -88,7 +88,7 @@ fn pools(view: &View<'_>, report: &mut Report) {
             let from = format!("{opens} connections from all instances of `{service}`");
             finding = finding.primary(pool.origin.clone(), from);
         }
-        let services = ticked(pools.iter().map(|(service, ..)| service));
+        let services = backticked(pools.iter().map(|(service, ..)| service));
         report.push(finding.help(format!(
             "lower the pools of {services} to {takes} in all, or raise the connection limit of `{component}`"
         )));
@@ -116,7 +116,7 @@ fn check_proxy_limits(view: &View<'_>, report: &mut Report) {
         let hosts = hosts.map(|(host, (sum, pools))| {
             let endpoints = limit.endpoints.iter();
             let pooled: u64 = endpoints
-                .map(|to| u64::from(pgbouncer::writes_at(view, to, host)))
+                .map(|to| u64::from(pgbouncer::max_write_connections(view, to, host)))
                 .sum();
             (sum + pooled, pooled, host, pools)
         });
@@ -150,7 +150,7 @@ fn check_proxy_limits(view: &View<'_>, report: &mut Report) {
         let advice = match pooled > 0 && direct < admitted {
             true => format!("write `.direct_connections({direct})` on the PgBouncer"),
             false if pooled > 0 => "connect through the PgBouncer".to_owned(),
-            false => limit.raised_to(sum),
+            false => limit.raise_advice(sum),
         };
         report.push(finding.help(format!(
             "lower the pools to {} on each host, or {advice}",
@@ -159,7 +159,7 @@ fn check_proxy_limits(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn options(view: &View<'_>, report: &mut Report) {
+fn check_pool_options(view: &View<'_>, report: &mut Report) {
     let declared = view.by_name();
     for (service, _) in view.all::<Service>() {
         let needs = service.needs();
@@ -167,7 +167,7 @@ fn options(view: &View<'_>, report: &mut Report) {
             let endpoint = declared
                 .get(&need.endpoint.component)?
                 .endpoint(&need.endpoint.endpoint)?;
-            (endpoint.protocol == "postgresql").then_some((need, endpoint.behind.as_ref()))
+            (endpoint.protocol == "postgresql").then_some((need, endpoint.backend.as_ref()))
         });
         let sql: Vec<_> = sql.collect();
         let mut pools = sql
@@ -186,7 +186,7 @@ fn options(view: &View<'_>, report: &mut Report) {
             lines.retain(|(_, set)| set.value.iter().any(|word| word.contains("PGOPTIONS=")));
             places.extend(lines.into_iter().map(|(_, set)| set.origin));
         }
-        let urls = url::of(view, service).into_iter();
+        let urls = url::service_urls(view, service).into_iter();
         let urls = urls.filter(|url| url.is_pooled() && url.parameter("options").is_some());
         places.extend(urls.map(|url| url.origin));
         let (name, server) = (

@@ -11,7 +11,7 @@ use crate::literal::{Duration, Input, LiteralError, literal};
 use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Refused, accept};
 use crate::plan::{Ask, Health, PortName, Probe, Text};
-use crate::product::service::command::{joined, record};
+use crate::product::service::command::{join_words, record_command};
 use crate::report::Origin;
 
 literal! {
@@ -182,15 +182,19 @@ impl ProbeTool {
                 Ask::Tcp => None,
             }
         };
-        let asking = |args: &[&str], url: String| -> Vec<Text> {
+        let command_with_url = |args: &[&str], url: String| -> Vec<Text> {
             let args = args.iter().map(|word| Text::from(*word));
             args.chain([Text::from(url)]).collect()
         };
         // The tool gives up first, and says why.
         let limit = timeout.as_secs().saturating_sub(1).max(1).to_string();
         let command = match self {
-            Self::Wget => asking(&["wget", "-q", "-T", &limit, "-O", "/dev/null"], url()?),
-            Self::Curl => asking(&["curl", "-fsS", "-m", &limit, "-o", "/dev/null"], url()?),
+            Self::Wget => {
+                command_with_url(&["wget", "-q", "-T", &limit, "-O", "/dev/null"], url()?)
+            }
+            Self::Curl => {
+                command_with_url(&["curl", "-fsS", "-m", &limit, "-o", "/dev/null"], url()?)
+            }
             Self::Command(args) => args.iter().map(resolve).collect(),
         };
         Some(Health {
@@ -215,7 +219,7 @@ impl fmt::Display for ProbeTool {
         match self {
             Self::Wget => f.write_str("wget"),
             Self::Curl => f.write_str("curl"),
-            Self::Command(args) => joined(args).fmt(f),
+            Self::Command(args) => join_words(args).fmt(f),
         }
     }
 }
@@ -224,7 +228,7 @@ impl Nested for ProbeTool {
     fn leaves(&self, leaves: &mut Leaves) {
         match self {
             Self::Wget | Self::Curl => leaves.value("", self),
-            Self::Command(args) => record(leaves, "command", args),
+            Self::Command(args) => record_command(leaves, "command", args),
         }
     }
 }

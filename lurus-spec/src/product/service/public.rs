@@ -13,7 +13,7 @@ pub(super) const PUBLIC: Rule = Rule {
 to listen on that address too, so let it listen on `0.0.0.0`. `Own::Bind` is the private address only, and a service with
 `.fixed_port(…)` is reached only there: give the program its port with `Own::port("smtp")` instead."#,
     source: "POSIX, bind(): a socket receives connections only for its own address",
-    check: Check::Described(public),
+    check: Check::Described(check_public_ports),
 };
 
 impl Service {
@@ -37,7 +37,7 @@ impl Service {
     }
 }
 
-fn public(view: &View<'_>, report: &mut Report) {
+fn check_public_ports(view: &View<'_>, report: &mut Report) {
     for (service, _) in view.all::<Service>() {
         let name = name_of(service);
         let ports = || service.ports.iter().map(|set| set.value.name);

@@ -57,7 +57,7 @@ pub(super) fn check(rule: &Rule, view: &View<'_>, report: &mut Report) {
 fn only_database<'s>(service: &'s Service, pooler: &EndpointRef) -> Option<&'s str> {
     let parts = service.values().into_iter().flat_map(|value| value.parts());
     let names = parts.filter_map(|part| {
-        let Part::Inside { endpoint, name, .. } = part else {
+        let Part::ResourceName { endpoint, name, .. } = part else {
             return None;
         };
         (endpoint == pooler).then_some(name.as_str())

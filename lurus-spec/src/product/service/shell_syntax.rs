@@ -25,7 +25,7 @@ fn check(view: &View<'_>, report: &mut Report) {
     for (service, _) in view.all::<Service>() {
         let name = name_of(service);
         let variables = service.variables.iter().filter_map(|set| {
-            let error = set.value.value.texts().find_map(in_variable)?;
+            let error = set.value.value.texts().find_map(variable_problem)?;
             let title = format!("nothing is substituted in `{}` of `{name}`", set.value.name);
             Some((title, set.origin.clone(), error))
         });
@@ -33,7 +33,7 @@ fn check(view: &View<'_>, report: &mut Report) {
             .command_lines()
             .into_iter()
             .filter_map(|(option, set)| {
-                let error = in_command(&set.value)?;
+                let error = command_problem(&set.value)?;
                 Some((
                     format!("`.{option}` of `{name}` may not run as intended"),
                     set.origin,
@@ -42,7 +42,9 @@ fn check(view: &View<'_>, report: &mut Report) {
             });
         let files = service.files.iter().filter_map(|set| {
             let content = service.content(&set.value);
-            let error = content.texts().find_map(|text| in_file(service, text))?;
+            let error = content
+                .texts()
+                .find_map(|text| file_problem(service, text))?;
             let title = format!("nothing is substituted in `{}` of `{name}`", set.value.path);
             Some((title, set.origin.clone(), error))
         });
@@ -57,14 +59,14 @@ fn check(view: &View<'_>, report: &mut Report) {
 /// What goes wrong, and what to write.
 type Problem = (&'static str, &'static str);
 
-const DOUBLED: Problem = (
+const DOUBLED_DOLLAR: Problem = (
     "`$$` stays two dollar signs",
     "write one `$`: nothing needs an escape here",
 );
 
-fn in_variable(text: &str) -> Option<Problem> {
+fn variable_problem(text: &str) -> Option<Problem> {
     if has_doubled_dollar(text) {
-        return Some(DOUBLED);
+        return Some(DOUBLED_DOLLAR);
     }
     has_reference(text).then_some((
         "the program gets the dollar sign and the name as text",
@@ -72,7 +74,7 @@ fn in_variable(text: &str) -> Option<Problem> {
     ))
 }
 
-fn in_file(service: &Service, text: &str) -> Option<Problem> {
+fn file_problem(service: &Service, text: &str) -> Option<Problem> {
     let names = |open: &'static str, close: char| {
         let starts = text
             .match_indices(open)
@@ -102,7 +104,7 @@ fn in_file(service: &Service, text: &str) -> Option<Problem> {
     }
 }
 
-fn in_command(args: &[String]) -> Option<Problem> {
+fn command_problem(args: &[String]) -> Option<Problem> {
     const OPERATORS: [&str; 10] = [
         "&&",
         "||",
@@ -115,7 +117,7 @@ fn in_command(args: &[String]) -> Option<Problem> {
         "2>&1",
         ">/dev/null",
     ];
-    const USE_SHELL: &str = "run it in a shell, as one text with `exec` before the last program: `[\"sh\", \"-c\", \"… && exec …\"]`";
+    const USE_SHELL_HELP: &str = "run it in a shell, as one text with `exec` before the last program: `[\"sh\", \"-c\", \"… && exec …\"]`";
     let first = args.first()?;
     let why = if matches!(first.as_str(), "CMD" | "CMD-SHELL") {
         return Some((
@@ -128,7 +130,7 @@ fn in_command(args: &[String]) -> Option<Problem> {
         return args
             .iter()
             .any(|word| has_doubled_dollar(word))
-            .then_some(DOUBLED);
+            .then_some(DOUBLED_DOLLAR);
     } else if args.iter().any(|word| has_reference(word)) {
         "no shell reads it, so the program gets the name of the variable and not its value"
     } else if first.contains(' ') {
@@ -141,7 +143,7 @@ fn in_command(args: &[String]) -> Option<Problem> {
     } else {
         return None;
     };
-    Some((why, USE_SHELL))
+    Some((why, USE_SHELL_HELP))
 }
 
 /// `sh -c`, `/bin/bash -ec`, or a leading `-c` for an image whose entrypoint is a shell.

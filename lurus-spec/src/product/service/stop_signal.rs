@@ -27,8 +27,10 @@ fn check(view: &View<'_>, report: &mut Report) {
     let services = view.all::<Service>();
     for (service, _) in services.filter(|(service, _)| service.schedule.is_none()) {
         for (option, set) in service.command_lines() {
-            let script = script(&set.value).filter(|_| matches!(option, "command" | "entrypoint"));
-            let Some((why, help)) = script.and_then(|(shell, text)| problem(shell, text)) else {
+            let script =
+                shell_script(&set.value).filter(|_| matches!(option, "command" | "entrypoint"));
+            let Some((why, help)) = script.and_then(|(shell, text)| signal_problem(shell, text))
+            else {
                 continue;
             };
             let title = format!(
@@ -41,7 +43,7 @@ fn check(view: &View<'_>, report: &mut Report) {
 }
 
 /// The shell of a command such as `tini -- /bin/sh -ec TEXT`, and its text.
-fn script(words: &[String]) -> Option<(&str, &str)> {
+fn shell_script(words: &[String]) -> Option<(&str, &str)> {
     let names = words.iter().filter_map(|word| word.rsplit('/').next());
     let mut shells = names.enumerate();
     let (at, shell) =
@@ -65,41 +67,44 @@ fn script(words: &[String]) -> Option<(&str, &str)> {
 }
 
 /// What goes wrong, and what to write.
-fn problem(shell: &str, text: &str) -> Option<(&'static str, String)> {
-    const STAYS: &str = "the shell exits at SIGTERM, and the program is killed at once";
+fn signal_problem(shell: &str, text: &str) -> Option<(&'static str, String)> {
+    const SHELL_EXITS_REASON: &str =
+        "the shell exits at SIGTERM, and the program is killed at once";
     // A here-document may have any quotes and operators.
     if text.contains("<<") && (text.contains("exec ") || text.contains("trap ")) {
         return None;
     }
-    let commands = commands(text);
+    let commands = parse_commands(text);
     let last = commands.last()?;
     // These two replace themselves with their only command, unless it has a redirection.
     let is_replaced =
         matches!(shell, "bash" | "zsh") && commands.len() == 1 && !last.text.contains(['<', '>']);
-    if is_replaced && last.after != "&" || commands.iter().any(Command::receives_signal) {
+    if is_replaced && last.operator_after != "&" || commands.iter().any(Command::receives_signal) {
         return None;
     }
-    let first_of_pipe = commands.iter().rfind(|command| command.before != "|")?;
+    let first_of_pipe = commands
+        .iter()
+        .rfind(|command| command.operator_before != "|")?;
     let is_list = commands
         .iter()
-        .all(|one| !one.is_compound && one.after != "&");
-    if !is_list || first_of_pipe.before == "||" {
+        .all(|one| !one.is_compound && one.operator_after != "&");
+    if !is_list || first_of_pipe.operator_before == "||" {
         let help = "start the program with `exec`; or if the script has to keep running, \
                     begin it with `trap 'exit 0' TERM;`, and run its commands in the foreground";
-        return Some((STAYS, help.to_owned()));
+        return Some((SHELL_EXITS_REASON, help.to_owned()));
     }
     let program = first_of_pipe
         .text
         .strip_prefix("exec ")
         .unwrap_or(first_of_pipe.text);
     let fixed = format!("{}exec {program}", &text[..first_of_pipe.start]);
-    Some(match last.before {
+    Some(match last.operator_before {
         "|" => (
             "no program of a pipeline gets SIGTERM, so it is killed at once",
             format!("leave the pipe out, because the output is collected as the log: `{fixed:?}`"),
         ),
         _ => (
-            STAYS,
+            SHELL_EXITS_REASON,
             format!("let the program replace the shell: `{fixed:?}`"),
         ),
     })
@@ -111,8 +116,8 @@ struct Command<'t> {
     /// Where that begins in the script.
     start: usize,
     /// The operators around it.
-    before: &'t str,
-    after: &'t str,
+    operator_before: &'t str,
+    operator_after: &'t str,
     /// Whether it belongs to a loop, a condition or a group.
     is_compound: bool,
 }
@@ -121,18 +126,19 @@ impl Command<'_> {
     /// Whether it replaces the shell, handles signals, or runs text that may do either.
     fn receives_signal(&self) -> bool {
         let mut words = self.text.split_whitespace();
-        let is_in_subshell = self.before == "|" || matches!(self.after, "|" | "&");
+        let is_in_subshell =
+            self.operator_before == "|" || matches!(self.operator_after, "|" | "&");
         match words.next() {
             // `exec 2>&1` only redirects.
             Some("exec") => !is_in_subshell && words.any(|word| !word.contains(['<', '>'])),
             Some("trap") => words.any(|word| ["TERM", "SIGTERM", "15"].contains(&word)),
-            Some("." | "source" | "eval") => self.after.is_empty(),
+            Some("." | "source" | "eval") => self.operator_after.is_empty(),
             Some(_) | None => false,
         }
     }
 }
 
-fn commands(script: &str) -> Vec<Command<'_>> {
+fn parse_commands(script: &str) -> Vec<Command<'_>> {
     const KEYWORDS: [&str; 14] = [
         "if", "then", "elif", "else", "fi", "while", "until", "for", "do", "done", "case", "esac",
         "{", "}",
@@ -142,15 +148,15 @@ fn commands(script: &str) -> Vec<Command<'_>> {
         word.split_once('=').is_some_and(|(name, _)| is_name(name))
     };
     let mut all: Vec<Command<'_>> = Vec::new();
-    let (mut before, mut is_open, mut is_compound) = ("", false, false);
-    for (at, token) in tokens(script) {
+    let (mut operator_before, mut is_open, mut is_compound) = ("", false, false);
+    for (at, token) in tokenize(script) {
         if OPERATORS.contains(&token) {
             // A line may end with `&&` or `|`.
             if is_open || token != "\n" {
-                before = token;
+                operator_before = token;
             }
             if let Some(last) = all.last_mut().filter(|_| is_open) {
-                last.after = token;
+                last.operator_after = token;
             }
             is_open = false;
         } else if let Some(last) = all.last_mut().filter(|_| is_open) {
@@ -162,17 +168,17 @@ fn commands(script: &str) -> Vec<Command<'_>> {
             all.push(Command {
                 text: token,
                 start: at,
-                before,
-                after: "",
+                operator_before,
+                operator_after: "",
                 is_compound: is_compound || token.starts_with('('),
             });
         }
     }
     if let Some(last) = all
         .last_mut()
-        .filter(|last| matches!(last.after, ";" | "\n"))
+        .filter(|last| matches!(last.operator_after, ";" | "\n"))
     {
-        last.after = "";
+        last.operator_after = "";
     }
     all
 }
@@ -181,7 +187,7 @@ fn commands(script: &str) -> Vec<Command<'_>> {
 const OPERATORS: [&str; 7] = ["&&", "||", "|", "&", ";", "\n", ")"];
 
 /// The words and operators of a script, each with its offset. Comments are left out.
-fn tokens(script: &str) -> Vec<(usize, &str)> {
+fn tokenize(script: &str) -> Vec<(usize, &str)> {
     let (mut tokens, mut at) = (Vec::new(), 0);
     while at < script.len() {
         let rest = &script[at..];

@@ -3,7 +3,7 @@
 use crate::check::check;
 use crate::component::{Cluster, Component as _, Own};
 use crate::fixture::{
-    NODES, SIX, cluster, cluster_of_six, codes, container, file, plan, runbook_text,
+    NODES, SIX_NODES, cluster, cluster_of_six, codes, container, file, plan, runbook_text,
 };
 use crate::literal::Duration;
 use crate::model::{
@@ -29,14 +29,14 @@ fn web() -> Service {
 }
 
 /// A cluster of one service.
-fn of(service: Service) -> Cluster {
+fn cluster_of(service: Service) -> Cluster {
     let mut cluster = cluster();
     cluster.add(service);
     cluster
 }
 
 /// The service's workload where production runs.
-fn lowered(cluster: &Cluster) -> Workload {
+fn production_workload(cluster: &Cluster) -> Workload {
     let plan = plan(cluster, "hosts");
     let web = plan.workload(&checked("web"));
     web.expect("a service of this name").clone()
@@ -93,11 +93,11 @@ fn applications_find_what_instances_are_told() {
 }
 
 /// The names in the certificate of a member on hosts: all, and those that are required.
-fn certified(cluster: &Cluster, member: &str) -> [String; 2] {
+fn certificate_names(cluster: &Cluster, member: &str) -> [String; 2] {
     let plan = plan(cluster, "hosts");
     let mut all = holders(&Hosts, &plan).into_iter();
     let holder = all.find(|holder| holder.name.as_str() == member).unwrap();
-    [holder.names, holder.required].map(|names| {
+    [holder.names, holder.required_names].map(|names| {
         let names = names.into_iter().filter(|name| name.starts_with("node-"));
         names.collect::<Vec<_>>().join(" ")
     })
@@ -106,7 +106,7 @@ fn certified(cluster: &Cluster, member: &str) -> [String; 2] {
 #[test]
 fn tls_connections_use_names_that_resolve_and_are_certified() {
     let cluster = full_cluster().encryption(Encryption::Required);
-    let network = lowered(&cluster).members[0].network.clone();
+    let network = production_workload(&cluster).members[0].network.clone();
     let web = container(&cluster, "node-2", "web-3");
     let connections = file(&cluster, "hosts/node-2/connections/web.env");
     for (variable, member, host) in [
@@ -117,7 +117,10 @@ fn tls_connections_use_names_that_resolve_and_are_certified() {
         let name = format!("{host}-{network}");
         let value = web["environment"][variable].as_str().unwrap();
         assert!(value.contains(&format!("{name}:")), "{value}");
-        assert!(certified(&cluster, member)[0].contains(&name), "{member}");
+        assert!(
+            certificate_names(&cluster, member)[0].contains(&name),
+            "{member}"
+        );
         let addresses: Vec<&str> = (web["extra_hosts"].as_array().unwrap().iter())
             .filter_map(|entry| entry.as_str()?.strip_prefix(&format!("{name}:")))
             .collect();
@@ -126,7 +129,7 @@ fn tls_connections_use_names_that_resolve_and_are_certified() {
         let line = format!("# /etc/hosts: {} {name}\n", addresses[0]);
         assert_eq!(connections.matches(&line).count(), 1, "{connections}");
     }
-    assert!(lowered(&full_cluster()).host_names.is_empty());
+    assert!(production_workload(&full_cluster()).host_names.is_empty());
 }
 
 #[test]
@@ -139,13 +142,16 @@ fn only_used_names_are_listed_and_required() {
     };
     // With the names of other hosts, a new host would restart every instance.
     let named = with(web());
-    assert_eq!(lowered(&named).host_names.len(), 1);
-    let [names, required] = certified(&named, "pg-1");
+    assert_eq!(production_workload(&named).host_names.len(), 1);
+    let [names, required] = certificate_names(&named, "pg-1");
     assert_eq!(names, required);
 
     let mut addressed = with(web().by_address());
     addressed.connection_files(&Service::named("web"));
-    assert_eq!(certified(&addressed, "pg-1"), [names, String::new()]);
+    assert_eq!(
+        certificate_names(&addressed, "pg-1"),
+        [names, String::new()]
+    );
     let connections = file(&addressed, "hosts/node-2/connections/web.env");
     assert!(!connections.contains("node-2"), "{connections}");
     assert!(connections.ends_with("?sslmode=verify-full\"\n"));
@@ -153,7 +159,7 @@ fn only_used_names_are_listed_and_required() {
 
 #[test]
 fn instances_of_one_host_have_ports_of_their_own() {
-    let members = lowered(&full_cluster()).members;
+    let members = production_workload(&full_cluster()).members;
     let places = members.iter().map(|member| {
         let port = member.port("http").expect("it has one");
         format!("{} on {}: {port}", member.name, member.host)
@@ -173,9 +179,9 @@ fn instances_of_one_host_have_ports_of_their_own() {
 fn one_more_host_renames_no_instance() {
     let on = |hosts: usize| {
         let mut cluster = cluster_of_six();
-        let hosts = SIX.into_iter().take(hosts);
+        let hosts = SIX_NODES.into_iter().take(hosts);
         cluster.add(Service::new("web", APP).on(hosts).replicas(2));
-        lowered(&cluster).members
+        production_workload(&cluster).members
     };
     let (three, four) = (on(3), on(4));
     assert_eq!(four.len(), 8);
@@ -187,7 +193,11 @@ fn one_more_host_renames_no_instance() {
 /// An instance may drain for as long as a request takes.
 #[test]
 fn another_timeout_is_another_container() {
-    let grace = |timeout: &str| lowered(&of(web().timeout(timeout))).stop.grace;
+    let grace = |timeout: &str| {
+        production_workload(&cluster_of(web().timeout(timeout)))
+            .stop
+            .grace
+    };
     assert_ne!(grace("60s"), grace("90s"));
     let mut options = Service::OPTIONS.iter();
     let timeout = options.find(|option| option.name == "timeout");
@@ -232,29 +242,29 @@ fn flows_follow_from_values() {
 
 #[test]
 fn readiness_and_liveness_are_kept_apart() {
-    let workload = lowered(&full_cluster());
+    let workload = production_workload(&full_cluster());
     let asked = |probe: Option<crate::plan::Probe>| probe.expect("it is asked").check;
-    assert_eq!(asked(workload.ready), Ask::Http("/readyz".into()));
-    assert_eq!(asked(workload.live), Ask::Http("/livez".into()));
+    assert_eq!(asked(workload.readiness), Ask::Http("/readyz".into()));
+    assert_eq!(asked(workload.liveness), Ask::Http("/livez".into()));
 
     let other = web()
         .port("http", 18100)
         .port("grpc", 18200)
         .readiness(Check::tcp().at("grpc"));
-    let workload = lowered(&of(other));
-    let ready = workload.ready.expect("it is asked");
+    let workload = production_workload(&cluster_of(other));
+    let ready = workload.readiness.expect("it is asked");
     assert_eq!((ready.port.as_ref(), ready.check), ("grpc", Ask::Tcp));
-    assert_eq!((workload.live, workload.health), (None, None));
+    assert_eq!((workload.liveness, workload.health), (None, None));
 }
 
 #[test]
 fn a_stop_waits_as_long_as_a_request_may_take() {
-    let stop = lowered(&full_cluster()).stop;
+    let stop = production_workload(&full_cluster()).stop;
     assert_eq!(stop.needed, Duration::secs(120));
     assert_eq!(stop.grace, Duration::secs(125));
-    assert_eq!(codes(&of(web().stop_grace("60s"))), ["error L0604"]);
-    assert!(codes(&of(web().drain("60s").timeout("60s"))).is_empty());
-    assert_eq!(codes(&of(web().drain("59s"))), ["warning L1216"]);
+    assert_eq!(codes(&cluster_of(web().stop_grace("60s"))), ["error L0604"]);
+    assert!(codes(&cluster_of(web().drain("60s").timeout("60s"))).is_empty());
+    assert_eq!(codes(&cluster_of(web().drain("59s"))), ["warning L1216"]);
 }
 
 #[test]
@@ -266,7 +276,7 @@ fn one_instance_survives_nothing() {
     };
     assert!(claims(web()).is_empty());
     assert_eq!(claims(web().singleton()), ["error L0204"]);
-    let workload = lowered(&of(web().singleton()));
+    let workload = production_workload(&cluster_of(web().singleton()));
     assert_eq!(workload.members.len(), 1);
     assert_eq!(workload.members[0].host.as_str(), "node-1");
 }
@@ -275,7 +285,7 @@ fn one_instance_survives_nothing() {
 #[test]
 fn the_book_names_no_other_instance_beside_the_only_one() {
     let said = |service: Service| {
-        let cluster = of(service.port("http", 18100).metrics("/metrics"));
+        let cluster = cluster_of(service.port("http", 18100).metrics("/metrics"));
         runbook_text(&cluster)
     };
     for others in [
@@ -295,15 +305,15 @@ fn the_book_names_no_other_instance_beside_the_only_one() {
 
 #[test]
 fn an_image_of_root_runs_as_another_user() {
-    assert_eq!(lowered(&of(web())).user, None);
-    let user = lowered(&of(web().user(1000))).user;
+    assert_eq!(production_workload(&cluster_of(web())).user, None);
+    let user = production_workload(&cluster_of(web().user(1000))).user;
     assert_eq!(user.as_deref(), Some("1000:1000"));
 }
 
 #[test]
 fn two_services_share_no_port_of_a_host() {
     let web = web().replicas(2).port("http", 18100);
-    let mut both = of(web.env("PORT", Own::port("http")));
+    let mut both = cluster_of(web.env("PORT", Own::port("http")));
     let other = Service::new("other", APP).on([NODES[2]]);
     both.add(other.port("http", 18101));
     assert_eq!(codes(&both), ["error L0301"]);
@@ -342,7 +352,7 @@ fn pools_of_a_cluster_leave_room_for_its_members_and_operators() {
 
 #[test]
 fn a_literal_secret_is_seen_and_a_setting_is_not() {
-    let set = |name: &'static str, value: &str| codes(&of(web().env(name, value)));
+    let set = |name: &'static str, value: &str| codes(&cluster_of(web().env(name, value)));
     for (name, value) in [
         ("REDIS_URL", "redis://:hunter2@cache:6379/0"),
         ("NATS_URL", "nats://a:4222,nats://app:hunter2@b:4222"),
@@ -367,7 +377,7 @@ fn a_literal_secret_is_seen_and_a_setting_is_not() {
 fn a_variable_that_cannot_be_one_is_told_what_to_write() {
     let told = |service: Service| {
         let elsewhere = service.meta.blame(service.meta.on.as_ref());
-        let report = check(&of(service)).expect_err("it is refused");
+        let report = check(&cluster_of(service)).expect_err("it is refused");
         let finding = report.iter().next().expect("a finding");
         let label = &finding.labels[0];
         assert_ne!(label.origin.line, elsewhere.line, "{label:?}");
@@ -395,17 +405,26 @@ fn no_finding_repeats_a_secret() {
         assert!(display.contains(help), "{display}");
     };
     let declared = "cluster.secret(\\\"jwt-key\\\")";
-    told(of(web().env("JWT_KEY", key)), declared);
-    told(of(web().env("JWT", "user\rhunter2")), "control character");
-    told(of(web().file("/etc/web/key.pem", key)), "web-key");
+    told(cluster_of(web().env("JWT_KEY", key)), declared);
+    told(
+        cluster_of(web().env("JWT", "user\rhunter2")),
+        "control character",
+    );
+    told(cluster_of(web().file("/etc/web/key.pem", key)), "web-key");
     let one_line = key.replace('\n', "|");
-    told(of(web().env("SIGNER", one_line)), "this is a private key");
+    told(
+        cluster_of(web().env("SIGNER", one_line)),
+        "this is a private key",
+    );
     // Other setters that are given a password, and a value in place of a name.
     told(
-        of(web().reaches("app:hunter2@example.com", 443)),
+        cluster_of(web().reaches("app:hunter2@example.com", 443)),
         "this text is not",
     );
-    told(of(web().secret("SESSION", "hunter2!")), "this text is not");
+    told(
+        cluster_of(web().secret("SESSION", "hunter2!")),
+        "this text is not",
+    );
     let mut alerts = cluster();
     let chat = Receiver::webhook("chat", "https://app:hunter2@example.com/");
     alerts.add(Alertmanager::new("alertmanager").on(NODES).receiver(chat));
@@ -428,9 +447,9 @@ fn what_a_type_refuses_is_a_finding() {
         series("b\tgauge\t\na\tgauge\t"),
     ] {
         let display = format!("{refused:?}");
-        assert_eq!(codes(&of(refused)), ["error L0102"], "{display}");
+        assert_eq!(codes(&cluster_of(refused)), ["error L0102"], "{display}");
     }
-    assert!(codes(&of(series("a_total\tcounter\tcode\nb\tgauge\t"))).is_empty());
+    assert!(codes(&cluster_of(series("a_total\tcounter\tcode\nb\tgauge\t"))).is_empty());
 }
 
 #[test]
@@ -498,7 +517,7 @@ fn a_program_chooses_its_port_or_is_told() {
 
 #[test]
 fn every_instance_is_set_up_before_users_come() {
-    let plan = plan(&of(web().setup(["shop", "create-owner"])), "hosts");
+    let plan = plan(&cluster_of(web().setup(["shop", "create-owner"])), "hosts");
     let [_, setup, ..] = plan.operations[&checked("web")].as_slice() else {
         panic!("it has procedures");
     };
@@ -512,9 +531,9 @@ fn every_instance_is_set_up_before_users_come() {
 
 #[test]
 fn what_no_instance_can_start_with_is_refused() {
-    let many = codes(&of(web().replicas(u32::MAX)));
+    let many = codes(&cluster_of(web().replicas(u32::MAX)));
     assert!(many.contains(&"error L1215".to_owned()), "{many:?}");
-    assert_eq!(codes(&of(web().writes("/usr"))), ["error L1219"]);
-    assert!(codes(&of(web().writes("/run"))).is_empty());
-    assert_eq!(codes(&of(web().setup([""; 0]))), ["error L0102"]);
+    assert_eq!(codes(&cluster_of(web().writes("/usr"))), ["error L1219"]);
+    assert!(codes(&cluster_of(web().writes("/run"))).is_empty());
+    assert_eq!(codes(&cluster_of(web().setup([""; 0]))), ["error L0102"]);
 }

@@ -3,7 +3,7 @@
 use crate::component::{FreeText, TextLocation};
 use crate::model::{Setting, Settings as _};
 use crate::product::service::Service;
-use crate::product::service::command::joined;
+use crate::product::service::command::join_words;
 
 impl Service {
     /// Its variables, files and commands, and all other options as they print.
@@ -23,7 +23,7 @@ impl Service {
             )
         });
         let commands = self.commands().map(|(option, words, origin)| {
-            FreeText::new(TextLocation::Option(option), joined(words), origin)
+            FreeText::new(TextLocation::Option(option), join_words(words), origin)
         });
         let mut others = self.settings();
         others.retain(|set| !matches!(set.option, "env" | "secret" | "file" | "fill"));

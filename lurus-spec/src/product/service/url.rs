@@ -31,7 +31,7 @@ ClickHouse has one port for its native protocol, as in `logs.dsn()`, and another
 
 Only a second `?` is an error. The rest are warnings, because a program may take the missing part from elsewhere."#,
     source: "RFC 3986; libpq, connection URIs; the IANA schemes redis and rediss",
-    check: Check::Described(urls),
+    check: Check::Described(check_urls),
 };
 
 /// The schemes that name a protocol, without and with TLS.
@@ -83,7 +83,7 @@ pub(super) struct Url<'v> {
     scheme: String,
     path: String,
     query: String,
-    to: EndpointRef,
+    target: EndpointRef,
     endpoint: &'v Endpoint,
     /// The endpoint that has the logins and the databases.
     server: &'v Endpoint,
@@ -107,9 +107,9 @@ impl<'v> Endpoints<'v> {
     }
 
     /// The endpoint that answers, behind a proxy that only passes connections on.
-    fn answering(&self, to: &EndpointRef) -> Option<&'v Endpoint> {
+    fn backend(&self, to: &EndpointRef) -> Option<&'v Endpoint> {
         let endpoint = self.get(to)?;
-        match &endpoint.behind {
+        match &endpoint.backend {
             Some(behind) if endpoint.protocol == "tcp" => self.get(behind),
             Some(_) | None => Some(endpoint),
         }
@@ -117,41 +117,39 @@ impl<'v> Endpoints<'v> {
 
     /// The component that has the logins of an endpoint.
     pub(super) fn owner(&self, to: &EndpointRef) -> Name {
-        let behind = self.get(to).and_then(|endpoint| endpoint.behind.as_ref());
+        let behind = self.get(to).and_then(|endpoint| endpoint.backend.as_ref());
         behind.unwrap_or(to).component.clone()
     }
 
     /// The endpoint that has the logins and the databases.
     pub(super) fn server(&self, to: &EndpointRef) -> Option<&'v Endpoint> {
-        let endpoint = self.answering(to)?;
+        let endpoint = self.backend(to)?;
         endpoint
-            .behind
+            .backend
             .as_ref()
             .map_or(Some(endpoint), |behind| self.get(behind))
     }
 
     pub(super) fn protocol(&self, to: &EndpointRef) -> &'static str {
-        self.answering(to).map_or("", |endpoint| {
+        self.backend(to).map_or("", |endpoint| {
             endpoint.protocol.trim_end_matches("-cluster")
         })
     }
 
     pub(super) fn transport(&self, to: &EndpointRef) -> Transport {
-        let transport = self
-            .answering(to)
-            .map(|endpoint| endpoint.transport.clone());
-        let transport = transport.filter(|own| self.uses_tls || !own.is_of_cluster());
+        let transport = self.backend(to).map(|endpoint| endpoint.transport.clone());
+        let transport = transport.filter(|own| self.uses_tls || !own.uses_cluster_ca());
         transport.unwrap_or_default()
     }
 
-    fn finished<'p>(&self, value: &'p Value) -> ResolvedValue<'p> {
+    fn resolve_value<'p>(&self, value: &'p Value) -> ResolvedValue<'p> {
         let (mut text, mut placeholders) = (String::new(), BTreeMap::new());
         for part in value.parts() {
             if let Some(known) = value.text_of(part, &|to| self.transport(to)) {
                 text += &known;
                 continue;
             }
-            let hole = match part {
+            let placeholder = match part {
                 Part::Urls { scheme, endpoint } => {
                     text += &Part::scheme(scheme, &self.transport(endpoint));
                     text += "://";
@@ -169,19 +167,19 @@ impl<'v> Endpoints<'v> {
                 | Part::Transport { .. }
                 | Part::WithTls { .. }
                 | Part::IfTls { .. }
-                | Part::Authority(_)
+                | Part::CaFile(_)
                 | Part::Secret(_)
                 | Part::Own(_)
-                | Part::Inside { .. } => Placeholder::Other,
+                | Part::ResourceName { .. } => Placeholder::Other,
             };
-            placeholders.insert(text.len(), hole);
+            placeholders.insert(text.len(), placeholder);
             text.push(FreeText::PLACEHOLDER);
         }
         ResolvedValue { text, placeholders }
     }
 
     fn urls(&self, typed: &FreeText) -> Vec<Url<'v>> {
-        let ResolvedValue { text, placeholders } = self.finished(&typed.value);
+        let ResolvedValue { text, placeholders } = self.resolve_value(&typed.value);
         let urls = text.match_indices("://").filter_map(|(at, _)| {
             let is_scheme = |c: char| c.is_ascii_alphanumeric() || c == '+';
             let scheme = &text[text[..at].trim_end_matches(is_scheme).len()..at];
@@ -191,12 +189,12 @@ impl<'v> Endpoints<'v> {
             let (authority, path) = location.split_once('/').unwrap_or((location, ""));
             let mut own = placeholders
                 .range(at..at + 3 + authority.len())
-                .map(|(_, hole)| *hole);
-            let to = own.clone().find_map(|hole| match hole {
+                .map(|(_, placeholder)| *placeholder);
+            let to = own.clone().find_map(|placeholder| match placeholder {
                 Placeholder::Address(to) | Placeholder::Host(to) => Some(to),
                 Placeholder::Port(_) | Placeholder::Password(_) | Placeholder::Other => None,
             })?;
-            let other_component = own.find_map(|hole| match hole {
+            let other_component = own.find_map(|placeholder| match placeholder {
                 Placeholder::Port(of) if of.component != to.component => {
                     Some(("port", of.component.clone()))
                 }
@@ -214,13 +212,13 @@ impl<'v> Endpoints<'v> {
                 last.and_then(|at| placeholders.get(&at)),
                 Some(Placeholder::Host(_))
             );
-            let endpoint = self.answering(to)?;
+            let endpoint = self.backend(to)?;
             Some(Url {
                 // As in `postgresql+psycopg`.
                 scheme: scheme.split('+').next()?.to_ascii_lowercase(),
                 path: path.to_owned(),
                 query: query.to_owned(),
-                to: to.clone(),
+                target: to.clone(),
                 endpoint,
                 server: self.server(to)?,
                 transport: self.transport(to),
@@ -235,7 +233,7 @@ impl<'v> Endpoints<'v> {
 }
 
 /// The URLs in the variables and files of a service.
-pub(super) fn of<'v>(view: &'v View<'_>, service: &Service) -> Vec<Url<'v>> {
+pub(super) fn service_urls<'v>(view: &'v View<'_>, service: &Service) -> Vec<Url<'v>> {
     let endpoints = Endpoints::of(view, service);
     service
         .texts()
@@ -244,7 +242,7 @@ pub(super) fn of<'v>(view: &'v View<'_>, service: &Service) -> Vec<Url<'v>> {
         .collect()
 }
 
-fn urls(view: &View<'_>, report: &mut Report) {
+fn check_urls(view: &View<'_>, report: &mut Report) {
     let mut reported = BTreeSet::new();
     for (service, _) in view.all::<Service>() {
         // Parts of a refused value are missing.
@@ -267,23 +265,24 @@ fn urls(view: &View<'_>, report: &mut Report) {
         // The stores that have a finding, and those with a URL that settles the use of TLS.
         let (mut judged, mut settled) = (BTreeSet::new(), BTreeSet::new());
         for url in all {
-            let is_told_of_tls = parts()
-                .any(|part| matches!(part, Part::IfTls { endpoint, .. } if *endpoint == url.to));
+            let is_tls_aware = parts().any(
+                |part| matches!(part, Part::IfTls { endpoint, .. } if *endpoint == url.target),
+            );
             // `L0420` reports a service that has the port nowhere, and a program may read it from a variable of its own.
-            let has_address = parts().any(|part| matches!(part, Part::Addresses(endpoint) | Part::Urls { endpoint, .. } if *endpoint == url.to));
-            let has_port = parts().any(|part| matches!(part, Part::Port(of) if *of == url.to));
+            let has_address = parts().any(|part| matches!(part, Part::Addresses(endpoint) | Part::Urls { endpoint, .. } if *endpoint == url.target));
+            let has_port = parts().any(|part| matches!(part, Part::Port(of) if *of == url.target));
             let finding = (url.parameters())
                 .or_else(|| url.protocol())
                 .or_else(|| url.port().filter(|_| has_address && !has_port))
-                .or_else(|| url.encryption().filter(|_| !is_told_of_tls))
-                .or_else(|| url.login(settings.has_password(&url.to)))
+                .or_else(|| url.encryption().filter(|_| !is_tls_aware))
+                .or_else(|| url.login(settings.has_password(&url.target)))
                 .or_else(|| url.database())
-                .or_else(|| url.authority().filter(|_| !settings.has_ca(&url.to)));
+                .or_else(|| url.authority().filter(|_| !settings.has_ca(&url.target)));
             if finding.is_some() {
-                judged.insert(url.to.component.clone());
+                judged.insert(url.target.component.clone());
             }
             if url.requests_tls() {
-                settled.insert(url.to.component.clone());
+                settled.insert(url.target.component.clone());
             }
             report.extend(finding);
         }
@@ -305,7 +304,7 @@ fn urls(view: &View<'_>, report: &mut Report) {
 
 impl Url<'_> {
     pub(super) fn is_pooled(&self) -> bool {
-        self.endpoint.behind.is_some()
+        self.endpoint.backend.is_some()
     }
 
     pub(super) fn parameter(&self, name: &str) -> Option<&str> {
@@ -318,7 +317,7 @@ impl Url<'_> {
 
     /// The variable that usually holds the reference.
     fn reference(&self) -> String {
-        self.to.component.as_str().replace('-', "_")
+        self.target.component.as_str().replace('-', "_")
     }
 
     fn scheme_protocol(&self) -> &str {
@@ -375,13 +374,13 @@ impl Url<'_> {
         let (named, ..) = SCHEMES
             .iter()
             .find(|(_, plain, tls)| plain.contains(&scheme) || tls.contains(&scheme))?;
-        let speaks = self.scheme_protocol();
-        if speaks == "clickhouse" && *named == "http" {
+        let scheme_protocol = self.scheme_protocol();
+        if scheme_protocol == "clickhouse" && *named == "http" {
             return Some(self.warning(
                 &format!("has the scheme `{scheme}`"),
                 format!(
                     "`{}` speaks its native protocol at this port",
-                    self.to.component
+                    self.target.component
                 ),
                 format!(
                     "use `{0}.http_url()`, or the host and the port of `{0}.http()`",
@@ -390,18 +389,21 @@ impl Url<'_> {
             ));
         }
         // A service may speak anything on a port.
-        (["postgresql", "redis", "nats"].contains(&speaks) && *named != speaks).then(|| {
-            self.warning(
-                &format!("has the scheme `{scheme}`"),
-                format!("`{}` speaks {speaks}", self.to.component),
-                format!("write `{speaks}://`, or use the address of another component"),
-            )
-        })
+        (["postgresql", "redis", "nats"].contains(&scheme_protocol) && *named != scheme_protocol)
+            .then(|| {
+                self.warning(
+                    &format!("has the scheme `{scheme}`"),
+                    format!("`{}` speaks {scheme_protocol}", self.target.component),
+                    format!(
+                        "write `{scheme_protocol}://`, or use the address of another component"
+                    ),
+                )
+            })
     }
 
     fn encryption(&self) -> Option<Diagnostic> {
         let is_served = self.transport != Transport::Plaintext;
-        let (is_asked, help) = match self.scheme_protocol() {
+        let (is_requested, help) = match self.scheme_protocol() {
             "redis" => (
                 self.is_tls()?,
                 format!(
@@ -426,14 +428,14 @@ impl Url<'_> {
             ),
             _ => return None,
         };
-        let (what, has) = match (is_asked, is_served) {
+        let (what, has) = match (is_requested, is_served) {
             (false, true) => ("connects without TLS", "expects TLS"),
             (true, false) => ("asks for TLS", "has none"),
             (false, false) | (true, true) => return None,
         };
         Some(self.warning(
             what,
-            format!("`{}` {has} at this address", self.to.component),
+            format!("`{}` {has} at this address", self.target.component),
             help,
         ))
     }
@@ -455,7 +457,7 @@ impl Url<'_> {
     }
 
     fn login(&self, has_password: bool) -> Option<Diagnostic> {
-        let name = &self.to.component;
+        let name = &self.target.component;
         if let Some((what, other)) = &self.other_component {
             let help = format!("use the `.{what}()` that belongs to the address");
             return Some(self.warning(
@@ -478,7 +480,7 @@ impl Url<'_> {
         if path.is_empty() || path.contains(FreeText::PLACEHOLDER) {
             return None;
         }
-        let (known, name) = (&self.server.inside, &self.to.component);
+        let (known, name) = (&self.server.resource_names, &self.target.component);
         let help = match self.scheme_protocol() {
             "redis" if !path.parse::<u8>().is_ok_and(|number| number < 16) => {
                 format!(
@@ -486,7 +488,7 @@ impl Url<'_> {
                     self.reference()
                 )
             }
-            "postgresql" if !self.server.open_ended && !known.is_empty() => {
+            "postgresql" if !self.server.allows_other_names && !known.is_empty() => {
                 let unpooled = path.strip_suffix("_ro").filter(|_| self.is_pooled());
                 if known
                     .iter()
@@ -515,11 +517,11 @@ impl Url<'_> {
             _ => self.requests_tls(),
         };
         let is_missing =
-            verifies && self.transport.is_of_cluster() && !self.query.contains(Tls::AUTHORITY);
+            verifies && self.transport.uses_cluster_ca() && !self.query.contains(Tls::AUTHORITY);
         is_missing.then(|| {
             self.warning(
                 "cannot be verified without the cluster's CA",
-                format!("no variable has the CA of `{}`", self.to.component),
+                format!("no variable has the CA of `{}`", self.target.component),
                 "add `.ca_file()` of the same value as the variable that the program reads, such as `.env(\"REDIS_CA_FILE\", cache.url().ca_file())`",
             )
         })

@@ -90,16 +90,16 @@ pub struct Series {
 }
 
 /// The types that a series can have.
-const KINDS: [&str; 5] = ["counter", "gauge", "histogram", "summary", "untyped"];
+const SERIES_TYPES: [&str; 5] = ["counter", "gauge", "histogram", "summary", "untyped"];
 
 impl Series {
     /// The listed series, or the first line that is not a valid series or not in its place.
-    pub(super) fn read(exporter: &'static str, lines: &'static str) -> Input<Self> {
+    pub(super) fn parse(exporter: &'static str, lines: &'static str) -> Input<Self> {
         let mut last = "";
         for line in lines.lines() {
             let fields: Vec<&str> = line.split('\t').collect();
             let why = match fields[..] {
-                [name, kind, _] if !name.is_empty() && KINDS.contains(&kind) => {
+                [name, kind, _] if !name.is_empty() && SERIES_TYPES.contains(&kind) => {
                     if last <= name {
                         last = name;
                         continue;
@@ -112,7 +112,7 @@ impl Series {
                 _ => format!(
                     "`{}` is not a series: write its name, its type (one of {}) and its labels, separated by tabs, with commas between the labels",
                     line.escape_debug(),
-                    KINDS.join(", ")
+                    SERIES_TYPES.join(", ")
                 ),
             };
             let text = line.to_owned();
@@ -154,7 +154,7 @@ pub(super) fn change_cost(
     let (_, after) = after?.split_once('=')?;
     (option == "secret" && before != after).then_some(ChangeCost {
         cost: OptionCost::DataDanger,
-        told: Some(
+        warning: Some(
             "a renamed secret gets a new value, which cannot read what was encrypted with the old one; to keep the old value, first write the new name before the `=` of its line in the cluster's `.env`, then run `cargo xtask secrets`",
         ),
     })

@@ -8,7 +8,7 @@ use crate::component::{Check, Files, Rule, Site, View, did_you_mean, name_of};
 use crate::literal::{AbsPath, Input, Name, Size};
 use crate::model::{HostRef, Setting};
 use crate::plan::{SharedVolume, Volume};
-use crate::product::service::container_check::NEEDED;
+use crate::product::service::container_check::ESSENTIAL_DIRECTORIES;
 use crate::product::service::{Service, ServiceRef};
 use crate::report::{Diagnostic, Origin, Report};
 
@@ -27,10 +27,10 @@ they may have several instances or a schedule. A backup reads the files as the s
     let web = cluster.add(Service::new("web", …).on(hosts.take(1)).user(1000).volume("uploads", "/app/uploads", "10GiB"));
     cluster.add(Service::new("worker", …).on(hosts.take(1)).user(1000).shares(&web, "uploads", "/app/uploads"));"#,
     source: "The Twelve-Factor App, VI: processes share nothing",
-    check: Check::Described(volumes),
+    check: Check::Described(check_volumes),
 };
 
-const BUCKET: &str = "or keep the files in an S3 bucket, which every host can reach";
+const USE_BUCKET_HELP: &str = "or keep the files in an S3 bucket, which every host can reach";
 
 /// A persistent directory of a service.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -105,7 +105,7 @@ impl Service {
         name: &'static str,
         path: impl Into<Input<AbsPath>>,
     ) -> Self {
-        let volume = self.others_volume("shares", owner, name, path.into());
+        let volume = self.borrow_volume("shares", owner, name, path.into());
         self.shared.extend(volume);
         self
     }
@@ -121,13 +121,13 @@ impl Service {
         name: &'static str,
         path: impl Into<Input<AbsPath>>,
     ) -> Self {
-        let volume = self.others_volume("shares_read_only", owner, name, path.into());
+        let volume = self.borrow_volume("shares_read_only", owner, name, path.into());
         self.read_only_shares.extend(volume);
         self
     }
 
     #[track_caller]
-    fn others_volume(
+    fn borrow_volume(
         &mut self,
         option: &'static str,
         owner: &ServiceRef,
@@ -141,7 +141,7 @@ impl Service {
         Some(Setting::new(BorrowedVolume { owner, name, path }, origin))
     }
 
-    fn all_shares(&self) -> impl Iterator<Item = &Setting<BorrowedVolume>> {
+    fn borrowed_volumes(&self) -> impl Iterator<Item = &Setting<BorrowedVolume>> {
         self.shared.iter().chain(&self.read_only_shares)
     }
 
@@ -152,7 +152,7 @@ impl Service {
         let volumes = self.volumes.iter();
         let volumes = volumes.map(|set| (set.value.name, &set.value.path, &set.origin));
         volumes.chain(
-            self.all_shares()
+            self.borrowed_volumes()
                 .map(|set| (set.value.name, &set.value.path, &set.origin)),
         )
     }
@@ -160,7 +160,7 @@ impl Service {
     /// The services whose volumes it mounts, itself included.
     pub(super) fn volume_owners(&self) -> BTreeSet<&Name> {
         let own = self.volumes.iter().map(|_| &self.meta.name.value);
-        let others = self.all_shares().map(|set| &set.value.owner);
+        let others = self.borrowed_volumes().map(|set| &set.value.owner);
         own.chain(others).collect()
     }
 
@@ -174,13 +174,18 @@ impl Service {
     }
 
     pub(super) fn shared_volumes(&self) -> Vec<SharedVolume> {
-        let volumes = self.all_shares().map(|Setting { value, .. }| SharedVolume {
-            group: value.owner.clone(),
-            name: value.name,
-            mount: value.path.clone(),
-        });
+        let volumes = self
+            .borrowed_volumes()
+            .map(|Setting { value, .. }| SharedVolume {
+                group: value.owner.clone(),
+                name: value.name,
+                mount: value.path.clone(),
+            });
         // `L1220` refuses several instances that may not share them.
-        let member_volumes = self.volumes.iter().filter(|_| self.per_host() > 1);
+        let member_volumes = self
+            .volumes
+            .iter()
+            .filter(|_| self.instances_per_host() > 1);
         let member_volumes = member_volumes.map(|Setting { value, .. }| SharedVolume {
             group: name_of(self).clone(),
             name: value.name,
@@ -193,7 +198,7 @@ impl Service {
     pub(super) fn files_in_volumes(&self, site: &Site<'_>) -> Option<Files> {
         self.volumes.first()?;
         let name = name_of(self);
-        let services = site.described.components.iter().filter_map(|component| {
+        let services = site.description.components.iter().filter_map(|component| {
             let component: &dyn Any = &**component;
             component.downcast_ref::<Self>()
         });
@@ -223,28 +228,28 @@ impl Service {
     }
 }
 
-fn volumes(view: &View<'_>, report: &mut Report) {
+fn check_volumes(view: &View<'_>, report: &mut Report) {
     for (service, _) in view.all::<Service>() {
-        report.extend(owned(service));
-        report.extend(without_user(view, service));
-        report.extend(mounts(service));
-        for set in service.all_shares() {
-            report.extend(shared(view, service, set));
+        report.extend(own_volume_errors(service));
+        report.extend(missing_user_error(view, service));
+        report.extend(mount_errors(service));
+        for set in service.borrowed_volumes() {
+            report.extend(shared_volume_errors(view, service, set));
         }
     }
 }
 
 /// Why a service cannot have its volumes.
-fn owned(service: &Service) -> Option<Diagnostic> {
+fn own_volume_errors(service: &Service) -> Option<Diagnostic> {
     let Setting { value, origin } = service.volumes.first()?;
     let (name, volume, meta) = (name_of(service), value.name, &service.meta);
-    let (hosts, instances) = (service.used_hosts().len(), service.per_host());
+    let (hosts, instances) = (service.used_hosts().len(), service.instances_per_host());
     let (title, place, why, help) = if hosts > 1 {
         (
             format!("`{name}` would have another volume `{volume}` on each of {hosts} hosts"),
             meta.blame(meta.on.as_ref()),
             "a file that is written on one host is missing on the others",
-            format!("name one host, {BUCKET}"),
+            format!("name one host, {USE_BUCKET_HELP}"),
         )
     } else if instances > 1 && !service.instances_share_volumes_or_default().value {
         (
@@ -270,7 +275,7 @@ fn owned(service: &Service) -> Option<Diagnostic> {
 }
 
 /// Why a backup cannot read the volumes of a service.
-fn without_user(view: &View<'_>, service: &Service) -> Option<Diagnostic> {
+fn missing_user_error(view: &View<'_>, service: &Service) -> Option<Diagnostic> {
     let (name, Setting { value, origin }) = (name_of(service), service.volumes.first()?);
     view.site.backed_up_by(name)?;
     service.file_owner().is_none().then(|| {
@@ -283,13 +288,13 @@ fn without_user(view: &View<'_>, service: &Service) -> Option<Diagnostic> {
 }
 
 /// Names and paths that a service cannot mount.
-fn mounts(service: &Service) -> Vec<Diagnostic> {
+fn mount_errors(service: &Service) -> Vec<Diagnostic> {
     let mut seen = BTreeSet::new();
     let refuse = |(volume, path, origin): (&'static str, &AbsPath, &Origin)| {
         let (why, help) = if !seen.insert(volume) {
             let why = "it already mounts a volume of this name";
             (why, "give one of the volumes another name")
-        } else if NEEDED.contains(&path.as_str()) || path.as_str() == "/tmp" {
+        } else if ESSENTIAL_DIRECTORIES.contains(&path.as_str()) || path.as_str() == "/tmp" {
             let why = "this would hide what the program needs there";
             (
                 why,
@@ -306,7 +311,11 @@ fn mounts(service: &Service) -> Vec<Diagnostic> {
 }
 
 /// Why a service cannot use the volume of another.
-fn shared(view: &View<'_>, service: &Service, set: &Setting<BorrowedVolume>) -> Option<Diagnostic> {
+fn shared_volume_errors(
+    view: &View<'_>,
+    service: &Service,
+    set: &Setting<BorrowedVolume>,
+) -> Option<Diagnostic> {
     let (name, other, volume) = (name_of(service), &set.value.owner, set.value.name);
     let refuse = |why: String, help: String| {
         let title = format!("`{name}` cannot share the volume `{volume}` of `{other}`");
@@ -331,14 +340,17 @@ fn shared(view: &View<'_>, service: &Service, set: &Setting<BorrowedVolume>) -> 
     };
     if let Some(elsewhere) = service.used_hosts().iter().find(|own| *own != host) {
         let why = format!("the volume is on {host}, and `{name}` runs on {elsewhere}");
-        return refuse(why, format!("place `{name}` on {host} only, {BUCKET}"));
+        return refuse(
+            why,
+            format!("place `{name}` on {host} only, {USE_BUCKET_HELP}"),
+        );
     }
     let (own, others) = (service.file_owner()?, owner.file_owner()?);
-    let only_reads = service
+    let is_read_only = service
         .read_only_shares
         .iter()
         .any(|read| read.value == set.value);
-    if own == others || only_reads || service.groups.iter().any(|group| group.value == others) {
+    if own == others || is_read_only || service.groups.iter().any(|group| group.value == others) {
         return None;
     }
     let why = format!("the files belong to user {others}, and `{name}` runs as {own}");

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::component::{Check, Rule, View, at_each};
+use crate::component::{Check, Rule, View, label_origins};
 use crate::literal::Ip;
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::model::{HostRef, Network, Settings as _};
 use crate::product::nginx::Nginx;
 use crate::product::vip::Vip;
@@ -24,7 +24,7 @@ machines answer for it, and users reach the one that answered last.
 Choose an unused address of the network (`Cluster::network`, or `.network(…)` of the address). If a provider's load balancer
 has the address, write `.external()`.",
     source: "RFC 5798, section 8.1; RFC 5227",
-    check: Check::Described(addresses),
+    check: Check::Described(check_addresses),
 };
 
 const ROUTER: Rule = Rule {
@@ -37,7 +37,7 @@ a peer, and an address ends up on two hosts or on none.
 A host runs one router, with one configuration file and one address. Give each address its own hosts and its own ID
 (`.router(…)`). Priorities are computed from the order of the hosts, and each host has a different one.",
     source: "RFC 5798, section 5.2.3 (virtual router identifier), section 5.2.4 (priority)",
-    check: Check::Described(routers),
+    check: Check::Described(check_routers),
 };
 
 const EDGE: Rule = Rule {
@@ -51,7 +51,7 @@ Place both on the same hosts and the same network:
     let edge = cluster.add(Nginx::new("nginx").on(APP)…);
     cluster.add(Vip::new("vip", ip!("10.0.0.100")).on(APP).leads_to(&edge)…);"#,
     source: "keepalived.conf(5), track_script: a script that fails puts the instance into the state FAULT",
-    check: Check::Described(edges),
+    check: Check::Described(check_edges),
 };
 
 const INTERFACE: Rule = Rule {
@@ -63,7 +63,7 @@ configuration file without the name of an existing interface, and cannot put an 
 Find the name with `ip -brief address` on each host, and write `.interface("eth0")`. If the name differs between hosts, give
 the interface the same name on all of them (systemd.link(5))."#,
     source: "keepalived.conf(5): interface; observed with keepalived 2.3.3",
-    check: Check::Described(interfaces),
+    check: Check::Described(check_interfaces),
 };
 
 const HOLDER: Rule = Rule {
@@ -90,11 +90,11 @@ An AWS instance type is an error. `public_nat` is a warning, because a router of
 
 In a cloud, put the provider's load balancer in front of the edge, and describe it with `.external()`. Or remove the `Vip`, and point DNS to every edge host."#,
     source: "Amazon VPC User Guide: private IP addresses are assigned to network interfaces; Alibaba Cloud VPC: HaVip",
-    check: Check::Described(clouds),
+    check: Check::Described(check_clouds),
 };
 
-fn clouds(view: &View<'_>, report: &mut Report) {
-    for vip in moved(view) {
+fn check_clouds(view: &View<'_>, report: &mut Report) {
+    for vip in floating_vips(view) {
         let (name, placed) = (&vip.meta.name.value, vip.meta.hosts());
         let hosts = || placed.iter().filter_map(|host| view.site.host(*host));
         let at_aws = hosts().find_map(|host| {
@@ -131,7 +131,7 @@ fn clouds(view: &View<'_>, report: &mut Report) {
 }
 
 /// Virtual IP addresses that are held by hosts of this cluster.
-fn moved<'v>(view: &'v View<'_>) -> impl Iterator<Item = &'v Vip> {
+fn floating_vips<'v>(view: &'v View<'_>) -> impl Iterator<Item = &'v Vip> {
     view.all::<Vip>()
         .map(|(vip, _)| vip)
         .filter(|vip| !vip.is_external())
@@ -142,7 +142,7 @@ fn network<'v>(view: &'v View<'_>, vip: &Vip) -> Option<&'v Network> {
     view.site.inventory.network(network)
 }
 
-fn addresses(view: &View<'_>, report: &mut Report) {
+fn check_addresses(view: &View<'_>, report: &mut Report) {
     let mut owners: BTreeMap<Ip, (String, &Origin)> = BTreeMap::new();
     for host in view.site.inventory.hosts() {
         for address in &host.addresses {
@@ -160,7 +160,7 @@ fn addresses(view: &View<'_>, report: &mut Report) {
             owners.insert(gateway, (router, &network.gateway_origin));
         }
     }
-    for vip in moved(view) {
+    for vip in floating_vips(view) {
         let (ip, origin) = (vip.address.value, &vip.address.origin);
         let finding =
             |why: String| ADDRESS.error(format!("{ip} of `{}` {why}", vip.meta.name.value));
@@ -195,7 +195,7 @@ fn addresses(view: &View<'_>, report: &mut Report) {
                 });
                 let finding = finding("cannot move to all of its hosts".to_owned());
                 report.push(
-                    at_each(finding, places)
+                    label_origins(finding, places)
                         .secondary(origin.clone(), format!("this address is in {range}"))
                         .help("use a virtual IP address for each subnet, and let DNS or a load balancer choose one"),
                 );
@@ -213,14 +213,14 @@ fn addresses(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn routers(view: &View<'_>, report: &mut Report) {
+fn check_routers(view: &View<'_>, report: &mut Report) {
     let mut known: BTreeMap<(&str, u32), &Vip> = BTreeMap::new();
-    let mut carried: BTreeMap<HostRef, &Vip> = BTreeMap::new();
-    for vip in moved(view) {
+    let mut vip_by_host: BTreeMap<HostRef, &Vip> = BTreeMap::new();
+    for vip in floating_vips(view) {
         let name = &vip.meta.name.value;
         let (id, origin) = vip.router_or_default().into_parts();
         let mut hosts = vip.meta.hosts().iter();
-        if let Some((host, other)) = hosts.find_map(|host| Some((host, *carried.get(host)?))) {
+        if let Some((host, other)) = hosts.find_map(|host| Some((host, *vip_by_host.get(host)?))) {
             report.push(
                 ROUTER
                     .error(format!(
@@ -235,7 +235,7 @@ fn routers(view: &View<'_>, report: &mut Report) {
                     .help("place them on different hosts: a host can run only one VRRP router"),
             );
         }
-        carried.extend(vip.meta.hosts().iter().map(|host| (*host, vip)));
+        vip_by_host.extend(vip.meta.hosts().iter().map(|host| (*host, vip)));
         if !(1..=255).contains(&id) {
             report.push(
                 ROUTER
@@ -279,7 +279,7 @@ fn routers(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn edges(view: &View<'_>, report: &mut Report) {
+fn check_edges(view: &View<'_>, report: &mut Report) {
     for (vip, _) in view.all::<Vip>() {
         let name = &vip.meta.name;
         let Some(edge) = &vip.leads_to else {
@@ -336,7 +336,7 @@ fn edges(view: &View<'_>, report: &mut Report) {
                     "`{}` has no `{}` on {}",
                     name.value,
                     meta.name.value,
-                    listed(&alone)
+                    format_list(&alone)
                 ))
                 .primary(
                     vip.meta.blame(vip.meta.on.as_ref()),
@@ -352,8 +352,8 @@ fn edges(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn interfaces(view: &View<'_>, report: &mut Report) {
-    for vip in moved(view).filter(|vip| vip.interface.is_none()) {
+fn check_interfaces(view: &View<'_>, report: &mut Report) {
+    for vip in floating_vips(view).filter(|vip| vip.interface.is_none()) {
         let name = &vip.meta.name;
         report.push(
             INTERFACE

@@ -27,14 +27,14 @@ pub(super) struct Configuration {
 }
 
 /// The IP protocol number of VRRP (RFC 5798, section 5.1.1.4).
-const VRRP: u8 = 112;
+const VRRP_PROTOCOL: u8 = 112;
 /// The priority of the first host. Each further host has one less. 255 is reserved for the owner of an address (RFC
 /// 5798).
-const HIGHEST: u32 = 200;
+const HIGHEST_PRIORITY: u32 = 200;
 /// Maximum number of hosts. It keeps priorities far above 0, with which a router gives up the address.
 pub(super) const MAX_HOSTS: usize = 100;
 /// How many other edges a host compares its own with. keepalived limits the length of a line.
-const COMPARED: usize = 8;
+const MAX_COMPARED_EDGES: usize = 8;
 const SCRIPT: &str = "/etc/keepalived/check-edge.sh";
 
 pub(super) fn host_services(vip: &Vip, lowering: &Lowering<'_>) -> Vec<HostService> {
@@ -68,7 +68,7 @@ pub(super) fn host_services(vip: &Vip, lowering: &Lowering<'_>) -> Vec<HostServi
                 },
                 script,
             ],
-            protocol: VRRP,
+            protocol: VRRP_PROTOCOL,
             peers,
         }
     };
@@ -102,7 +102,7 @@ fn configuration(
     edges.sort_by_key(|edge| edge.host != member.host);
     let edges: Vec<String> = edges
         .into_iter()
-        .take(1 + COMPARED)
+        .take(1 + MAX_COMPARED_EDGES)
         .map(|edge| lowering.peer(group, edge, port).to_string())
         .collect();
     Configuration {
@@ -112,7 +112,7 @@ fn configuration(
         edges: edges.join(" "),
         interface: interface.value.to_string(),
         router: vip.router_or_default().value,
-        priority: HIGHEST + 1 - member.index,
+        priority: HIGHEST_PRIORITY + 1 - member.index,
         own: member.address.to_string(),
         peers: peers.iter().map(ToString::to_string).collect(),
         address: format!(

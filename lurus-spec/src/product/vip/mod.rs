@@ -91,7 +91,7 @@ pub struct Vip {
 }
 
 impl Vip {
-    pub(in crate::product) fn pause(&self) -> Option<FailoverTime> {
+    pub(in crate::product) fn failover_pause(&self) -> Option<FailoverTime> {
         (!self.is_external()).then(|| FailoverTime {
             steps: vec![(
                 Duration::secs(4),
@@ -172,7 +172,7 @@ impl Component for Vip {
                     origin: edge.origin.clone(),
                 })
                 .collect(),
-            floating: edge
+            floating_addresses: edge
                 .map(|edge| FloatingIp {
                     ip: self.address.value,
                     group: edge.value.name().clone(),

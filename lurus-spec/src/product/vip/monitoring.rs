@@ -5,10 +5,14 @@ use crate::literal::{Duration, Ip, Name};
 use crate::plan::ClientProbe;
 
 pub(super) fn rules(name: &Name, address: Ip) -> RuleGroup {
-    let (series, text) = (ClientProbe::HOLDS, address.to_string());
+    let (series, text) = (ClientProbe::VIRTUAL_IP_SERIES, address.to_string());
     let holders = format!("sum by (address) ({series}{{address=\"{address}\"}})");
-    let of = |host| format!("{series}{{address=\"{address}\",host=\"{host}\"}}");
-    let (one, other, labels) = (of("h"), of("i"), [("address", text.as_str())]);
+    let host_series = |host| format!("{series}{{address=\"{address}\",host=\"{host}\"}}");
+    let (one, other, labels) = (
+        host_series("h"),
+        host_series("i"),
+        [("address", text.as_str())],
+    );
     // The holder may be a host whose metrics are missing.
     let answers = format!(
         "{}{{probe=~\".* through {address}\"}} == 1",

@@ -9,7 +9,7 @@ use crate::product::vip::Vip;
 
 pub(super) fn operations(vip: &Vip, lowering: &Lowering<'_>) -> Vec<Procedure> {
     if vip.is_external() {
-        return provided(vip, lowering);
+        return external_vip_procedures(vip, lowering);
     }
     let members = lowering.members(&vip.meta.name.value).iter();
     let members = members.map(|member| json!({"name": member.name}));
@@ -31,7 +31,7 @@ pub(super) fn operations(vip: &Vip, lowering: &Lowering<'_>) -> Vec<Procedure> {
     )
 }
 
-fn provided(vip: &Vip, lowering: &Lowering<'_>) -> Vec<Procedure> {
+fn external_vip_procedures(vip: &Vip, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let Some(edge) = vip.leads_to.as_ref().map(|set| &set.value) else {
         return Vec::new();
     };
@@ -40,8 +40,8 @@ fn provided(vip: &Vip, lowering: &Lowering<'_>) -> Vec<Procedure> {
         peers.map(|peer| peer.to_string()).collect()
     };
     let listeners = [HTTPS, HTTP].map(|port| {
-        let own = lowering.peers(edge.name(), port);
-        json!({"port": own.first().map_or(0, |peer| peer.port), "servers": servers(port)})
+        let edge_peers = lowering.peers(edge.name(), port);
+        json!({"port": edge_peers.first().map_or(0, |peer| peer.port), "servers": servers(port)})
     });
     let pages = match vip.checked_from.is_empty() {
         true => Vec::new(),

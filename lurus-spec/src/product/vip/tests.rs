@@ -43,7 +43,7 @@ fn edge(vip: impl FnOnce(Vip, &NginxRef) -> Vip) -> Cluster {
 }
 
 /// An address of a provider, whose balancer asks from these networks.
-fn provided(networks: &[&str]) -> Cluster {
+fn external_vip(networks: &[&str]) -> Cluster {
     let vip = Vip::new("vip", ip!("203.0.113.7")).external();
     let ask = |vip: Vip, network: &&str| vip.checked_from(*network);
     let vip = networks.iter().fold(vip, ask);
@@ -127,7 +127,7 @@ fn a_target_without_hosts_cannot_give_it() {
 
 #[test]
 fn a_provider_s_address_is_only_described() {
-    let cluster = provided(&[]);
+    let cluster = external_vip(&[]);
     assert!(codes(&cluster).is_empty());
     let text = file(&cluster, "hosts/node-1/config/nginx-1/nginx/nginx.conf");
     assert!(!text.contains("203.0.113.7"));
@@ -136,7 +136,7 @@ fn a_provider_s_address_is_only_described() {
 #[test]
 fn a_provider_may_ask_the_edge_how_it_is() {
     let asked = |networks: &[&str]| {
-        let cluster = provided(networks);
+        let cluster = external_vip(networks);
         assert_eq!(codes(&cluster), Vec::<String>::new());
         let filter = file(&cluster, "hosts/node-2/system/etc/nftables.conf");
         (filter, runbook_text(&cluster))

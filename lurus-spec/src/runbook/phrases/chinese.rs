@@ -11,18 +11,20 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
     semicolon: "；",
     colon: "：",
     none: "无。",
-    name: "中文",
-    suffix: ".zh",
-    generated: "这里的所有文件均根据集群描述自动生成。",
-    parts: "运维手册按部署目标分开，每一部分只包含适用于该目标的命令：",
+    language_name: "中文",
+    file_suffix: ".zh",
+    generated_note: "这里的所有文件均根据集群描述自动生成。",
+    targets_intro: "运维手册按部署目标分开，每一部分只包含适用于该目标的命令：",
     chapter: "章节",
     target: "部署目标",
     layout_link: |layout| {
         format!("各目标共有的内容：[主机、连接、容灾能力以及可从备份恢复的数据]({layout})。")
     },
-    picture: |cluster| format!("`cargo xtask graph {cluster} --svg` 可绘制各组件及其所在的主机。"),
+    picture_help: |cluster| {
+        format!("`cargo xtask graph {cluster} --svg` 可绘制各组件及其所在的主机。")
+    },
     diagram_intro: "组件之间的连接（不含监控连接）：",
-    known_as: |name| {
+    former_name: |name| {
         format!(
             "该集群已改名，但在各主机上仍沿用原名 `{name}`：容器、卷、命名空间和指标均以原名命名。"
         )
@@ -30,19 +32,19 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
 
     connect: "连接",
     components: "组件一览",
-    components_head: ["组件", "类型", "运行内容", "主机", "配置", "页面"],
+    components_header: ["组件", "类型", "运行内容", "主机", "配置", "页面"],
     start_files: "以下文件用于启动各组件；在 `hosts` 上，每台主机各有一份：",
     service: |count, summary| format!("{count} × {summary}"),
     task: |summary| format!("一次性任务：{summary}"),
 
     front_page_title: |cluster, target| format!("{target} 上的 {cluster}"),
-    typed: "所有命令均在仓库根目录下执行。大写单词（例如 `MEMBER_ID`）需要替换为实际值；输出中的 `…` 表示省略的内容。",
+    commands_intro: "所有命令均在仓库根目录下执行。大写单词（例如 `MEMBER_ID`）需要替换为实际值；输出中的 `…` 表示省略的内容。",
     without_build: "**来不及编译？** 如果本集群由流水线部署，请把最近一次部署任务的 `program.tar.gz` 下载到仓库克隆中，然后运行 `tar -xzf program.tar.gz && export PATH=$PWD/target/program:$PATH`。",
     terms: "`spec/` 中的*描述*定义了本集群。*组件*是集群中有名称的一部分，例如一个数据库；*成员*是组件的一个实例；*存储*是保存数据的组件。",
     failures: "故障排查",
-    status: "以下命令列出未运行的成员以及配置漂移（与描述不符之处），并给出修复命令：",
-    which_is_lost: "首先查看哪些成员已停止。如果某一步要向一个成员查询其他成员的情况，请选择仍在运行的成员：",
-    find: "然后在下面查找您看到的现象或告警名称。每个组件的页面都以检查开头。成员进程退出后会在数秒内重启，主机重启后也是如此；手动停止的成员会保持停止。",
+    status_intro: "以下命令列出未运行的成员以及配置漂移（与描述不符之处），并给出修复命令：",
+    lost_member_intro: "首先查看哪些成员已停止。如果某一步要向一个成员查询其他成员的情况，请选择仍在运行的成员：",
+    find_page_help: "然后在下面查找您看到的现象或告警名称。每个组件的页面都以检查开头。成员进程退出后会在数秒内重启，主机重启后也是如此；手动停止的成员会保持停止。",
     alert: "告警",
     alerts: "告警",
     custom_alerts: "不在此列表中的告警来自您自己的规则，位于 `spec/` 中。",
@@ -52,7 +54,7 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
         )
     },
 
-    daily: |arguments| {
+    daily_commands: |arguments| {
         format!(
             "`cargo xtask logs {arguments}` 显示组件或成员的日志。参数相同时，`exec` 打开其控制台，`restart` 执行滚动重启。"
         )
@@ -62,7 +64,7 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
     platform_intro: |start, front| {
         format!("[逐步设置主机并启动集群]({start})。出现问题时，请看[手册首页]({front})。")
     },
-    steps_of: "步骤：",
+    steps_intro: "步骤：",
     platform_provided: "以下组件的功能由平台提供，因此不部署：",
     delegated_component: |component, does| format!("{component}：由平台{does}。"),
 
@@ -72,13 +74,13 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
     all_settings: "全部设置",
 
     layout: "布局",
-    network_head: |network, range, gateway| format!("{network}（{range}，网关 {gateway}）"),
+    network_header: |network, range, gateway| format!("{network}（{range}，网关 {gateway}）"),
     hosts: "主机",
-    hosts_head: ["主机", "可用区", "规格"],
+    hosts_header: ["主机", "可用区", "规格"],
     members_intro: "各主机上的成员：",
 
     encryption: "加密",
-    encryption_head: ["存储", "状态", "含义"],
+    encryption_header: ["存储", "状态", "含义"],
     encryption_states: [
         "全部为明文",
         "提供 TLS，但其成员和客户端仍使用明文",
@@ -92,10 +94,10 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
 
     flows: "允许的连接",
     flows_intro: "集群内部只有下列连接，防火墙规则根据此表生成。",
-    flows_head: ["来源", "目标"],
+    flows_header: ["来源", "目标"],
     peers: "同组成员",
     anyone: "任意外部客户端",
-    everywhere: "任意外部地址",
+    any_external_address: "任意外部地址",
     by_platform: |target| format!("在 {target} 上：任意外部客户端，经由平台"),
     network: |network| format!("{network} 网络"),
 
@@ -103,7 +105,7 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
     claims: "集群声明可承受以下故障，编译器已验证所有组合：",
     no_claim: "描述中没有声明容灾目标。下表列出当前布局可承受的故障。",
     claim: |claim| {
-        if let Some(zone) = &claim.named {
+        if let Some(zone) = &claim.named_domain {
             return format!("可用区 {zone} 故障（其中所有主机同时失效）");
         }
         let count = claim.count;
@@ -116,7 +118,7 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
     clients_intro: "对下列应用，只有其驱动及时放弃无响应的服务器，该时限才成立；多数驱动默认做不到：",
     client_setting: |server, setting| format!("连接 {server} 时须设置{setting}："),
     survival_intro: "该结论只考虑成员的分布，不包括复制延迟、磁盘故障和软件缺陷。",
-    survival_head: [
+    survival_header: [
         "组件",
         "所需成员",
         "可失去的主机数",
@@ -134,7 +136,7 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
     },
     no_loss: "无",
     dependents_intro: "组件停止时，依赖它的组件也会停止：",
-    accepted: |claim, components| format!("{claim}；以下组件可以停止：{components}"),
+    accepted_exceptions: |claim, components| format!("{claim}；以下组件可以停止：{components}"),
 
     no_backups: "集群没有备份：误删的数据，以及在所有成员上同时丢失的数据，都无法找回。",
     recovery_title: "可恢复的数据",
@@ -172,12 +174,12 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
         ),
     },
     may_be_lost: "以下数据没有备份，可以丢失：",
-    lost_one: |component, why| format!("**{component}**：{why}"),
+    lost_component: |component, why| format!("**{component}**：{why}"),
     not_backed_up: |names| format!("以下组件的数据没有备份：{names}。"),
 
     order: "部署顺序",
     order_intro: "主机可以按任意顺序开机：成员会一直重试，直到其依赖就绪。首次部署时，按以下顺序启动组件。同一组件的所有成员一起启动，因为有些成员要与其他成员一起运行才会健康。前置组件都健康且检查通过后，再启动下一个组件；互不依赖的组件可以同时启动。变更也按此顺序进行，但每次只处理一台主机；移除组件时顺序相反。其他组件全部运行后，Prometheus 的检查才会通过。首次接入用户之前，先用接近真实的流量进行压力测试，并确认没有告警触发。",
-    order_one: |step| {
+    order_step: |step| {
         let OrderStep {
             component,
             hosts,
@@ -224,7 +226,7 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
         "更换主机地址",
         "配置文件通过地址引用主机。有些组件还把其他成员的地址保存在自己的数据中，配置文件无法修改。因此，即使只更换一台主机的地址，也应逐台主机进行，而不是逐个组件进行。",
     ),
-    kind: |kind| match kind {
+    procedure_kind: |kind| match kind {
         ProcedureKind::Check => "检查",
         ProcedureKind::Failure => "故障",
         ProcedureKind::Recovery => "恢复",
@@ -233,7 +235,7 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
         ProcedureKind::Resize => "扩缩容",
         ProcedureKind::Move => "新地址",
     },
-    stop: "。",
+    full_stop: "。",
     prints: [
         "预期输出：",
         "每条命令的预期输出：",
@@ -249,9 +251,9 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
     choose_one: "选择适用的一条命令执行：",
     manual_steps: "也可以手动执行：",
     prints_nothing: "预期没有输出：",
-    times: |words, number| format!("{number} 次 {words}"),
+    repeated: |words, number| format!("{number} 次 {words}"),
     pages_at: |address| format!("其页面位于 <{address}>。"),
-    also_stops: |list| format!("它停止时，[依赖它的组件]({list})也会停止。"),
+    dependents_link: |list| format!("它停止时，[依赖它的组件]({list})也会停止。"),
 
     secrets: "密钥",
     secrets_intro: |cluster| {
@@ -259,7 +261,7 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
             "生成的文件不包含密钥的值。`cargo xtask secrets {cluster}` 会生成缺少的密钥，不会修改已有的密钥。本手册中的命令无需在命令行上提供密钥，成员的环境变量中已有。"
         )
     },
-    secrets_head: ["环境变量", "用途"],
+    secrets_header: ["环境变量", "用途"],
     provided_intro: |cluster, file| {
         format!(
             "以下密钥由第三方提供，无法自动生成。请将每个值原样写入 `generated/{cluster}/{file}` 中对应行的 `=` 之后，不加引号，然后运行 `cargo xtask secrets {cluster}`。缺少密钥时，需要该密钥的程序不会启动。"
@@ -273,9 +275,9 @@ pub(in crate::runbook) const CHINESE: Phrases = Phrases {
             "`cargo xtask secrets rotate` 会生成新值，并交给所有使用该密钥的成员。开始之前，它会列出每个步骤以及客户端受到的影响，并请您确认。最后一步完成之前，旧值一直保留在 `generated/{cluster}/{file}` 中：如果命令中断，重新运行即可继续。如果新值由第三方提供，或者您想自行指定，请先将其写入该文件。`NAME` 替换为密钥的环境变量；省略则更换全部密钥："
         )
     },
-    change_secret_plainly: "使用该密钥的成员通过滚动重启换上新值，所属组件的成员在先。全部重启之前，使用旧值和新值的成员可能会互相拒绝。",
-    change_secret_otherwise: "以下密钥按各自的步骤更换：",
-    change_of: |variable, explains| format!("{variable}：{explains}"),
+    change_secret_default: "使用该密钥的成员通过滚动重启换上新值，所属组件的成员在先。全部重启之前，使用旧值和新值的成员可能会互相拒绝。",
+    change_secret_custom: "以下密钥按各自的步骤更换：",
+    rotation_summary: |variable, explains| format!("{variable}：{explains}"),
     change_step: |number, says, members| match members {
         "" => format!("（{number}）{says}。"),
         members => format!("（{number}）{says}：{members}。"),

@@ -1,6 +1,6 @@
 //! The runbook in English.
 
-use super::{OrderStep, Phrases, lost};
+use super::{OrderStep, Phrases, loss_phrase};
 use crate::localization::Language;
 use crate::plan::ProcedureKind;
 
@@ -10,10 +10,10 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
     semicolon: "; ",
     colon: ": ",
     none: "None.",
-    name: "English",
-    suffix: "",
-    generated: "All files here are generated from the cluster description.",
-    parts: "The runbook has a section for each target (a place where the cluster can run), with the commands for that target:",
+    language_name: "English",
+    file_suffix: "",
+    generated_note: "All files here are generated from the cluster description.",
+    targets_intro: "The runbook has a section for each target (a place where the cluster can run), with the commands for that target:",
     chapter: "chapter",
     target: "target",
     layout_link: |layout| {
@@ -21,11 +21,11 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
             "[Hosts, connections, fault tolerance and backup coverage]({layout}) are the same on each target."
         )
     },
-    picture: |cluster| {
+    picture_help: |cluster| {
         format!("`cargo xtask graph {cluster} --svg` draws the components and their hosts.")
     },
     diagram_intro: "Connections between components, without those of monitoring:",
-    known_as: |name| {
+    former_name: |name| {
         format!(
             "This cluster was renamed, but its hosts still use the former name `{name}` in the names of containers, volumes, namespaces and metrics."
         )
@@ -33,7 +33,7 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
 
     connect: "Connect",
     components: "Components",
-    components_head: [
+    components_header: [
         "component",
         "kind",
         "runs",
@@ -46,14 +46,14 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
     task: |summary| format!("a task that {summary}"),
 
     front_page_title: |cluster, target| format!("{cluster} on {target}"),
-    typed: "Run all commands in the root of the repository. Replace words in capitals, such as `MEMBER_ID`, with your own values. `…` in an output stands for omitted text.",
+    commands_intro: "Run all commands in the root of the repository. Replace words in capitals, such as `MEMBER_ID`, with your own values. `…` in an output stands for omitted text.",
     without_build: "**No time to build?** If a pipeline deploys this cluster, download `program.tar.gz` from its last deploy job into a clone, and run `tar -xzf program.tar.gz && export PATH=$PWD/target/program:$PATH`.",
     terms: "The *description* in `spec/` defines this cluster. A *component* is a named part of it, such as a database; a *member* is one instance of a component; a *store* is a component that holds data.",
     failures: "Troubleshooting",
-    status: "Start here. This command reports members that are down, and drift (anything that differs \
+    status_intro: "Start here. This command reports members that are down, and drift (anything that differs \
      from the description), with the commands that fix them:",
-    which_is_lost: "First see which members are down. Where a step asks a member about the others, ask one that runs:",
-    find: "Then find your symptom or the name of the alert below. Each component's page begins with its health check. A member that crashes is restarted within seconds, and also after its host reboots; one that was stopped by hand stays stopped.",
+    lost_member_intro: "First see which members are down. Where a step asks a member about the others, ask one that runs:",
+    find_page_help: "Then find your symptom or the name of the alert below. Each component's page begins with its health check. A member that crashes is restarted within seconds, and also after its host reboots; one that was stopped by hand stays stopped.",
     alert: "Alert",
     alerts: "Alerts",
     custom_alerts: "Alerts that are not in this list come from your own rules, in `spec/`.",
@@ -63,7 +63,7 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
         )
     },
 
-    daily: |arguments| {
+    daily_commands: |arguments| {
         format!(
             "`cargo xtask logs {arguments}` prints the logs of a component or a member. With the same arguments, `exec` opens its console, and `restart` does a rolling restart."
         )
@@ -75,7 +75,7 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
             "[Set up the hosts and start the cluster]({start}), step by step. If something is wrong, see the [runbook's front page]({front})."
         )
     },
-    steps_of: "Steps:",
+    steps_intro: "Steps:",
     platform_provided: "The platform replaces these components, so they are not deployed:",
     delegated_component: |component, does| format!("{component}: the platform {does}."),
 
@@ -85,13 +85,13 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
     all_settings: "all settings",
 
     layout: "Layout",
-    network_head: |network, range, gateway| format!("{network} ({range}, gateway {gateway})"),
+    network_header: |network, range, gateway| format!("{network} ({range}, gateway {gateway})"),
     hosts: "Hosts",
-    hosts_head: ["host", "zone", "size"],
+    hosts_header: ["host", "zone", "size"],
     members_intro: "The members on each host:",
 
     encryption: "Encryption",
-    encryption_head: ["store", "state", "meaning"],
+    encryption_header: ["store", "state", "meaning"],
     encryption_states: [
         "all traffic is plaintext",
         "it accepts TLS, but its members and clients still use plaintext",
@@ -110,22 +110,22 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
 
     flows: "Allowed connections",
     flows_intro: "These are all connections inside the cluster. The firewall rules are generated from this table.",
-    flows_head: ["from", "to"],
+    flows_header: ["from", "to"],
     peers: "its peers",
     anyone: "anyone outside",
-    everywhere: "any address outside",
+    any_external_address: "any address outside",
     by_platform: |target| format!("on {target}: anyone outside, through the platform"),
     network: |network| format!("the network {network}"),
 
     survival: "Fault tolerance",
     claims: "The cluster is declared to survive the failures below. The compiler has checked every combination:",
     no_claim: "The description declares no fault tolerance. The table shows what the current layout survives.",
-    claim: lost,
+    claim: loss_phrase,
     failover_time: |time| format!(", with a failover within {time}"),
     clients_intro: "The time holds for these applications only if their drivers give up on a silent server in time, which few do by default:",
     client_setting: |server, setting| format!("For {server}, set {setting} in: "),
     survival_intro: "This covers only the placement of members, not replication lag, disk failures or software bugs.",
-    survival_head: [
+    survival_header: [
         "component",
         "needs",
         "hosts it can lose",
@@ -143,12 +143,14 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
         };
         format!(
             "host{plural} {}{stops} ({what}: {left} of {of} left, {at_least} needed)",
-            listed(hosts)
+            join_with_and(hosts)
         )
     },
     no_loss: "none",
     dependents_intro: "If a component is down, so are its dependents:",
-    accepted: |claim, components| format!("{claim}; these components may stop: {components}"),
+    accepted_exceptions: |claim, components| {
+        format!("{claim}; these components may stop: {components}")
+    },
 
     no_backups: "The cluster has no backups: data that is deleted by mistake, or lost on all its members, cannot be restored.",
     recovery_title: "Backup coverage",
@@ -191,12 +193,12 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
         ),
     },
     may_be_lost: "This data has no backup and may be lost:",
-    lost_one: |component, why| format!("**{component}**: {why}"),
+    lost_component: |component, why| format!("**{component}**: {why}"),
     not_backed_up: |names| format!("The data of these components has no backup: {names}."),
 
     order: "Deployment order",
     order_intro: "Hosts may boot in any order: members retry until their dependencies are ready. For the first deployment, start the components in the order below. Start all members of a component together, because some become healthy only with their peers. Start a component when its dependencies are healthy and their checks pass; components that do not depend on each other may start together. Apply changes in the same order, but one host at a time. Remove components in the reverse order. The checks of Prometheus pass only when everything else runs. Before the first users arrive, run a load test with realistic traffic and make sure that no alert fires.",
-    order_one: |step| {
+    order_step: |step| {
         let OrderStep {
             component,
             hosts,
@@ -247,7 +249,7 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
         "Change host addresses",
         "Configuration files refer to hosts by address. Some components also store the addresses of their peers in their own data, which configuration files cannot change. So change addresses host by host, not component by component, even if only one host changes.",
     ),
-    kind: |kind| match kind {
+    procedure_kind: |kind| match kind {
         ProcedureKind::Check => "Check",
         ProcedureKind::Failure => "Failure",
         ProcedureKind::Recovery => "Restore",
@@ -256,7 +258,7 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
         ProcedureKind::Resize => "Scaling",
         ProcedureKind::Move => "New address",
     },
-    stop: ".",
+    full_stop: ".",
     prints: [
         "Expected output:",
         "Expected output of each:",
@@ -272,9 +274,9 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
     choose_one: "Run the command that fits:",
     manual_steps: "Or by hand:",
     prints_nothing: " Expect no output:",
-    times: |words, number| format!("{words} {number} times"),
+    repeated: |words, number| format!("{words} {number} times"),
     pages_at: |address| format!("Its web interface is at <{address}>."),
-    also_stops: |list| format!("If it is down, so are [its dependents]({list})."),
+    dependents_link: |list| format!("If it is down, so are [its dependents]({list})."),
 
     secrets: "Secrets",
     secrets_intro: |cluster| {
@@ -282,7 +284,7 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
             "Generated files contain no secret values. `cargo xtask secrets {cluster}` creates missing secrets and never changes existing ones. The commands in this runbook need no secrets on the command line: members have them in their environment."
         )
     },
-    secrets_head: ["variable", "purpose"],
+    secrets_header: ["variable", "purpose"],
     provided_intro: |cluster, file| {
         format!(
             "These secrets come from third parties and cannot be generated. Write each value into `generated/{cluster}/{file}`, after the `=` of its line, unchanged and without quotes. Then run `cargo xtask secrets {cluster}`. Programs do not start while a secret that they need is missing."
@@ -296,9 +298,9 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
             "`cargo xtask secrets rotate` generates a new value and deploys it to every member that uses the secret. It first prints the steps and their impact on clients, and asks for confirmation. The old value stays in `generated/{cluster}/{file}` until the last step has finished: if the command is interrupted, run it again to resume. If a third party issues the value, or you want to choose it, write it into that file first. Replace `NAME` with the secret's variable, or leave it out to rotate all secrets:"
         )
     },
-    change_secret_plainly: "The members that use the secret get the new value in a rolling restart, beginning with the component that owns it. Until it is complete, members with the old value and members with the new one may reject each other.",
-    change_secret_otherwise: "These secrets have their own rotation procedure:",
-    change_of: |variable, explains| format!("{variable}: {explains}"),
+    change_secret_default: "The members that use the secret get the new value in a rolling restart, beginning with the component that owns it. Until it is complete, members with the old value and members with the new one may reject each other.",
+    change_secret_custom: "These secrets have their own rotation procedure:",
+    rotation_summary: |variable, explains| format!("{variable}: {explains}"),
     change_step: |number, says, members| match members {
         "" => format!(" ({number}) {says}."),
         members => format!(" ({number}) {says}: {members}."),
@@ -307,7 +309,7 @@ pub(in crate::runbook) const ENGLISH: Phrases = Phrases {
 };
 
 /// `a`, `a and b`, `a, b and c`
-fn listed(names: &[String]) -> String {
+fn join_with_and(names: &[String]) -> String {
     match names.split_last() {
         Some((last, rest)) if !rest.is_empty() => format!("{} and {last}", rest.join(", ")),
         Some(_) | None => names.concat(),

@@ -13,17 +13,17 @@ const MAX_HOSTS: usize = 48;
 /// More groups than this are counted and not drawn.
 const MAX_GROUPS: usize = 30;
 /// Zones side by side.
-const ZONES: usize = 4;
+const ZONES_PER_ROW: usize = 4;
 
 const CHIP_HEIGHT: usize = 22;
 const CHIP_GAP: usize = 6;
 /// About how wide a character on a chip is.
-const CHIP_TEXT: usize = 7;
-const PAD: usize = 12;
-const HEAD: usize = 30;
+const CHIP_CHAR_WIDTH: usize = 7;
+const PADDING: usize = 12;
+const HEADER_HEIGHT: usize = 30;
 const ADDRESS: usize = 16;
 const CARD_GAP: usize = 16;
-const ZONE_HEAD: usize = 30;
+const ZONE_HEADER_HEIGHT: usize = 30;
 
 /// The cards, laid out.
 pub(super) struct Layout {
@@ -49,27 +49,27 @@ struct Card {
 impl Layout {
     /// `order` lists the components from what users reach to what it needs. So many pixels are above the cards.
     pub(super) fn of(topology: &Topology, order: &[usize], above: usize) -> Self {
-        let drawn = if topology.hosts.len() > MAX_HOSTS {
-            grouped(topology)
+        let shown_hosts = if topology.hosts.len() > MAX_HOSTS {
+            group_similar_hosts(topology)
         } else {
             topology.hosts.clone()
         };
-        let members = || drawn.iter().flat_map(|host| &host.members);
+        let members = || shown_hosts.iter().flat_map(|host| &host.members);
         let longest = members().map(|(_, name)| name.chars().count()).max();
-        let chip_width = (longest.unwrap_or(0) * CHIP_TEXT + 12).clamp(70, 160);
-        let max = drawn.iter().map(|host| host.members.len()).max();
+        let chip_width = (longest.unwrap_or(0) * CHIP_CHAR_WIDTH + 12).clamp(70, 160);
+        let max = shown_hosts.iter().map(|host| host.members.len()).max();
         let columns = match max.unwrap_or(0) {
             0..=26 => 2,
             27..=60 => 3,
             _ => 4,
         };
-        let heads = drawn
+        let heads = shown_hosts
             .iter()
             .map(|host| host.name.chars().count() * 9 + host.size.chars().count() * 7 + 12);
         // As many chips as the head is wide, where that is more.
         let chips = columns * (chip_width + CHIP_GAP) - CHIP_GAP;
-        let card_width = heads.fold(chips, usize::max) + 2 * PAD;
-        let columns = (card_width - 2 * PAD + CHIP_GAP) / (chip_width + CHIP_GAP);
+        let card_width = heads.fold(chips, usize::max) + 2 * PADDING;
+        let columns = (card_width - 2 * PADDING + CHIP_GAP) / (chip_width + CHIP_GAP);
         let mut layout = Self {
             cards: Vec::new(),
             zones: Vec::new(),
@@ -79,11 +79,11 @@ impl Layout {
             height: 0,
         };
         let mut zones: Vec<(Option<String>, Vec<Card>)> = Vec::new();
-        for host in &drawn {
-            let made = layout.card_of(host, order, card_width);
+        for host in &shown_hosts {
+            let card = layout.card_of(host, order, card_width);
             match zones.iter_mut().find(|(zone, _)| zone == &host.zone) {
-                Some((_, cards)) => cards.push(made),
-                None => zones.push((host.zone.clone(), vec![made])),
+                Some((_, cards)) => cards.push(card),
+                None => zones.push((host.zone.clone(), vec![card])),
             }
         }
         layout.place(zones, card_width, above);
@@ -104,7 +104,7 @@ impl Layout {
                 x: 0,
                 y: 0,
                 width,
-                height: HEAD + host.addresses.len() * ADDRESS + high + PAD,
+                height: HEADER_HEIGHT + host.addresses.len() * ADDRESS + high + PADDING,
             },
             name: host.name.clone(),
             size: host.size.clone(),
@@ -121,13 +121,13 @@ impl Layout {
         above: usize,
     ) {
         let named = zones.iter().any(|(zone, _)| zone.is_some());
-        let beside = zones.len().clamp(1, ZONES);
-        let columns = best_columns(&zones, beside, card_width, above);
-        let frame = if named { PAD } else { 0 };
-        let head = if named { ZONE_HEAD } else { 0 };
+        let zones_per_row = zones.len().clamp(1, ZONES_PER_ROW);
+        let columns = best_columns(&zones, zones_per_row, card_width, above);
+        let frame = if named { PADDING } else { 0 };
+        let head = if named { ZONE_HEADER_HEIGHT } else { 0 };
         let zone_width = columns * (card_width + CARD_GAP) - CARD_GAP + 2 * frame;
         let mut top = 0;
-        for band in zones.chunks_mut(beside) {
+        for band in zones.chunks_mut(zones_per_row) {
             // Equal rows across zones: what is alike stands side by side.
             let mut heights: Vec<usize> = Vec::new();
             for (_, cards) in band.iter() {
@@ -174,35 +174,35 @@ impl Layout {
         };
         for (area, zone) in &self.zones {
             let area = moved(*area);
-            drawing.area(area, 10, "zone");
+            drawing.add_rect(area, 10, "zone");
             let zone = zone.as_ref().map(|zone| format!("zone {zone}"));
             let zone = zone.as_deref().unwrap_or("–");
-            drawing.text(area.middle(), area.y + 20, "name soft middle", zone);
+            drawing.add_text(area.center(), area.y + 20, "name soft middle", zone);
         }
         for one in &self.cards {
             let area = moved(one.area);
-            drawing.area(area, 8, "host");
-            let right = area.x + area.width - PAD;
-            drawing.text(area.x + PAD, area.y + 20, "name", &one.name);
-            drawing.text(right, area.y + 20, "soft right", &one.size);
+            drawing.add_rect(area, 8, "host");
+            let right = area.x + area.width - PADDING;
+            drawing.add_text(area.x + PADDING, area.y + 20, "name", &one.name);
+            drawing.add_text(right, area.y + 20, "soft right", &one.size);
             for (index, (label, value)) in (0..).zip(&one.lines) {
-                let line = area.y + HEAD + 10 + index * ADDRESS;
-                drawing.text(area.x + PAD, line, "soft", label);
-                drawing.text(right, line, "right", value);
+                let line = area.y + HEADER_HEIGHT + 10 + index * ADDRESS;
+                drawing.add_text(area.x + PADDING, line, "soft", label);
+                drawing.add_text(right, line, "right", value);
             }
-            let mut top = area.y + HEAD + one.lines.len() * ADDRESS + 4;
+            let mut top = area.y + HEADER_HEIGHT + one.lines.len() * ADDRESS + 4;
             for row in &one.rows {
                 for (column, (component, name)) in row.iter().enumerate() {
                     let chip = Area {
-                        x: area.x + PAD + column * (self.chip_width + CHIP_GAP),
+                        x: area.x + PADDING + column * (self.chip_width + CHIP_GAP),
                         y: top,
                         width: self.chip_width,
                         height: CHIP_HEIGHT,
                     };
-                    let class = drawing.colour(*component);
-                    drawing.area(chip, 5, &class);
-                    let name = truncate(name, self.chip_width, CHIP_TEXT);
-                    drawing.text(chip.middle(), chip.y + 15, "chip", &name);
+                    let class = drawing.colour_class(*component);
+                    drawing.add_rect(chip, 5, &class);
+                    let name = truncate(name, self.chip_width, CHIP_CHAR_WIDTH);
+                    drawing.add_text(chip.center(), chip.y + 15, "chip", &name);
                 }
                 top += CHIP_HEIGHT + CHIP_GAP;
             }
@@ -213,7 +213,7 @@ impl Layout {
 /// As many columns of cards in each zone as bring the picture nearest to a square: a page shows its width, and scrolls.
 fn best_columns(
     zones: &[(Option<String>, Vec<Card>)],
-    beside: usize,
+    zones_per_row: usize,
     card_width: usize,
     above: usize,
 ) -> usize {
@@ -222,9 +222,9 @@ fn best_columns(
     let cards = zones.iter().flat_map(|(_, cards)| cards);
     let heights = cards.map(|one| one.area.height + CARD_GAP);
     let height = heights.max().unwrap_or(1);
-    let bands = zones.len().div_ceil(beside.max(1));
+    let bands = zones.len().div_ceil(zones_per_row.max(1));
     let best = (1..=max.max(1)).min_by_key(|columns| {
-        let wide = beside * columns * (card_width + CARD_GAP);
+        let wide = zones_per_row * columns * (card_width + CARD_GAP);
         let high = bands * max.div_ceil(*columns) * height;
         wide.abs_diff(above + high)
     });
@@ -233,7 +233,7 @@ fn best_columns(
 
 /// One card for all hosts with the same number of members of the same components, in the order of the first host of
 /// each card.
-fn grouped(topology: &Topology) -> Vec<Host> {
+fn group_similar_hosts(topology: &Topology) -> Vec<Host> {
     /// Hosts are alike if they have the same size and the same number of members of each component.
     type HostShape<'a> = (&'a str, BTreeMap<usize, usize>);
     let mut groups: Vec<(HostShape<'_>, Vec<&Host>)> = Vec::new();
@@ -243,27 +243,27 @@ fn grouped(topology: &Topology) -> Vec<Host> {
         for (component, _) in &host.members {
             *carried.entry(*component).or_insert(0) += 1;
         }
-        let likeness = (host.size.as_str(), carried);
-        let index = *known.entry(likeness.clone()).or_insert_with(|| {
-            groups.push((likeness, Vec::new()));
+        let shape = (host.size.as_str(), carried);
+        let index = *known.entry(shape.clone()).or_insert_with(|| {
+            groups.push((shape, Vec::new()));
             groups.len() - 1
         });
         groups[index].1.push(host);
     }
-    let more = groups.iter().skip(MAX_GROUPS);
-    let rest: usize = more.map(|(_, hosts)| hosts.len()).sum();
+    let hidden_groups = groups.iter().skip(MAX_GROUPS);
+    let rest: usize = hidden_groups.map(|(_, hosts)| hosts.len()).sum();
     let visible = groups.iter().take(MAX_GROUPS);
-    let mut drawn: Vec<Host> = visible
+    let mut shown_hosts: Vec<Host> = visible
         .map(|((size, carried), hosts)| group(topology, size, carried, hosts))
         .collect();
     if rest > 0 {
-        drawn.push(Host {
+        shown_hosts.push(Host {
             name: "…".to_owned(),
             size: format!("× {rest}"),
             ..Host::default()
         });
     }
-    drawn
+    shown_hosts
 }
 
 fn group(

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) enum Slot {
     Node(usize),
     /// Where a line between layers that are not neighbours passes: its index, and the layer.
-    Passing(usize, usize),
+    PassThrough(usize, usize),
 }
 
 /// Layers from above to below, each from left to right.
@@ -26,7 +26,7 @@ const SWEEPS: usize = 4;
 
 /// Arranges `nodes` nodes. A line leads from the first to the second of its nodes, which is to stand below; of lines in
 /// a circle, one leads upwards and is drawn as if it led downwards.
-pub(super) fn layers(nodes: usize, lines: &BTreeSet<(usize, usize)>) -> Layers {
+pub(super) fn arrange_layers(nodes: usize, lines: &BTreeSet<(usize, usize)>) -> Layers {
     let heights = heights(nodes, lines);
     let top = heights.iter().copied().max().unwrap_or(0);
     let layer = |node: usize| top - heights[node];
@@ -44,7 +44,7 @@ pub(super) fn layers(nodes: usize, lines: &BTreeSet<(usize, usize)>) -> Layers {
         let between = layer(upper) + 1..layer(lower);
         let mut route = vec![Slot::Node(upper)];
         for row in between {
-            let slot = Slot::Passing(index, row);
+            let slot = Slot::PassThrough(index, row);
             rows[row].push(slot);
             route.push(slot);
         }
@@ -56,14 +56,14 @@ pub(super) fn layers(nodes: usize, lines: &BTreeSet<(usize, usize)>) -> Layers {
         lines: routes,
     };
     for sweep in 0..SWEEPS {
-        layers.improve(sweep % 2 == 0);
+        layers.reorder_layers(sweep % 2 == 0);
     }
     layers
 }
 
 impl Layers {
     /// Where each slot has its middle, so that lines are as straight as the room allows; the leftmost slot begins at 0.
-    pub(super) fn middles(
+    pub(super) fn slot_centers(
         &self,
         gap: usize,
         width: &dyn Fn(Slot) -> usize,
@@ -72,28 +72,28 @@ impl Layers {
         let width = |slot: Slot| signed(width(slot));
         // How far the middles of neighbours have to be apart.
         let apart = |left: Slot, right: Slot| (width(left) + width(right)) / 2 + signed(gap);
-        let mut middles: BTreeMap<Slot, i64> = BTreeMap::new();
+        let mut centers: BTreeMap<Slot, i64> = BTreeMap::new();
         for row in &self.rows {
             let mut at = 0;
             for (index, slot) in row.iter().enumerate() {
                 if index > 0 {
                     at += apart(row[index - 1], *slot);
                 }
-                middles.insert(*slot, at);
+                centers.insert(*slot, at);
             }
             for slot in row {
-                middles.entry(*slot).and_modify(|middle| *middle -= at / 2);
+                centers.entry(*slot).and_modify(|center| *center -= at / 2);
             }
         }
         for sweep in 0..2 * SWEEPS {
             let neighbours = self.neighbours(sweep % 2 == 0);
-            for row in self.in_order(sweep % 2 == 0) {
+            for row in self.sweep_order(sweep % 2 == 0) {
                 let row = &self.rows[row];
                 let wanted = row.iter().map(|slot| {
-                    let near = neighbours.get(slot).map_or(&[][..], Vec::as_slice);
-                    match signed(near.len()) {
-                        0 => middles[slot],
-                        count => near.iter().map(|slot| middles[slot]).sum::<i64>() / count,
+                    let adjacent = neighbours.get(slot).map_or(&[][..], Vec::as_slice);
+                    match signed(adjacent.len()) {
+                        0 => centers[slot],
+                        count => adjacent.iter().map(|slot| centers[slot]).sum::<i64>() / count,
                     }
                 });
                 let wanted: Vec<i64> = wanted.collect();
@@ -109,17 +109,17 @@ impl Layers {
                     left[index - 1] = left[index - 1].min(max);
                 }
                 for ((slot, right), left) in row.iter().zip(right).zip(left) {
-                    middles.insert(*slot, i64::midpoint(left, right));
+                    centers.insert(*slot, i64::midpoint(left, right));
                 }
             }
         }
-        let begins = middles.iter();
-        let begins = begins.map(|(slot, middle)| middle - width(*slot) / 2);
+        let begins = centers.iter();
+        let begins = begins.map(|(slot, center)| center - width(*slot) / 2);
         let begin = begins.min().unwrap_or(0);
-        let middles = middles.into_iter();
-        let from_begin = |middle: i64| usize::try_from(middle - begin).unwrap_or(0);
-        middles
-            .map(|(slot, middle)| (slot, from_begin(middle)))
+        let centers = centers.into_iter();
+        let from_begin = |center: i64| usize::try_from(center - begin).unwrap_or(0);
+        centers
+            .map(|(slot, center)| (slot, from_begin(center)))
             .collect()
     }
 
@@ -138,7 +138,7 @@ impl Layers {
     }
 
     /// The layers that have one before them, going down or up.
-    fn in_order(&self, down: bool) -> Vec<usize> {
+    fn sweep_order(&self, down: bool) -> Vec<usize> {
         if down {
             (1..self.rows.len()).collect()
         } else {
@@ -147,20 +147,20 @@ impl Layers {
     }
 
     /// Orders each layer by where its neighbours in the layer before stand, going down or up.
-    fn improve(&mut self, down: bool) {
+    fn reorder_layers(&mut self, down: bool) {
         let neighbours = self.neighbours(down);
-        for row in self.in_order(down) {
+        for row in self.sweep_order(down) {
             let before = if down { row - 1 } else { row + 1 };
             let before = positions(&self.rows[before]);
-            let own = positions(&self.rows[row]);
+            let row_positions = positions(&self.rows[row]);
             // The sort keeps the order of equals, so that nothing moves without a reason.
             self.rows[row].sort_by_cached_key(|slot| {
-                let near = neighbours.get(slot).into_iter().flatten();
-                let near = near.filter_map(|slot| before.get(slot).copied());
-                let near: Vec<usize> = near.collect();
-                match near.len() {
-                    0 => own[slot],
-                    count => near.iter().sum::<usize>() / count,
+                let adjacent = neighbours.get(slot).into_iter().flatten();
+                let adjacent = adjacent.filter_map(|slot| before.get(slot).copied());
+                let adjacent: Vec<usize> = adjacent.collect();
+                match adjacent.len() {
+                    0 => row_positions[slot],
+                    count => adjacent.iter().sum::<usize>() / count,
                 }
             });
         }
@@ -187,7 +187,7 @@ fn heights(nodes: usize, lines: &BTreeSet<(usize, usize)>) -> Vec<usize> {
 enum Height {
     Unknown,
     /// The search has not finished: reaching this node again means that there is a cycle.
-    Open,
+    Visiting,
     Known(usize),
 }
 
@@ -195,11 +195,11 @@ fn height(node: usize, lines: &BTreeSet<(usize, usize)>, heights: &mut [Height])
     if let Height::Known(height) = heights[node] {
         return height;
     }
-    heights[node] = Height::Open;
+    heights[node] = Height::Visiting;
     let mut highest = 0;
     for (_, below) in lines.range((node, 0)..(node + 1, 0)) {
         match heights[*below] {
-            Height::Open => {}
+            Height::Visiting => {}
             Height::Known(height) => highest = highest.max(height + 1),
             Height::Unknown => highest = highest.max(height(*below, lines, heights) + 1),
         }
@@ -215,31 +215,31 @@ mod tests {
     #[test]
     fn what_needs_something_stands_above_it() {
         let lines = BTreeSet::from([(0, 1), (1, 2), (0, 2)]);
-        let layers = layers(4, &lines);
+        let layers = arrange_layers(4, &lines);
         assert_eq!(
             layers.rows,
             [
                 vec![Slot::Node(0)],
-                vec![Slot::Node(1), Slot::Passing(1, 1)],
+                vec![Slot::Node(1), Slot::PassThrough(1, 1)],
                 vec![Slot::Node(2), Slot::Node(3)],
             ]
         );
         assert_eq!(
             layers.lines[1],
-            [Slot::Node(0), Slot::Passing(1, 1), Slot::Node(2)]
+            [Slot::Node(0), Slot::PassThrough(1, 1), Slot::Node(2)]
         );
     }
 
     #[test]
     fn lines_do_not_cross_without_need() {
         // 0 needs 3 and 1 needs 2: the lower layer is turned round.
-        let layers = layers(4, &BTreeSet::from([(0, 3), (1, 2)]));
+        let layers = arrange_layers(4, &BTreeSet::from([(0, 3), (1, 2)]));
         assert_eq!(layers.rows[1], [Slot::Node(3), Slot::Node(2)]);
     }
 
     #[test]
     fn a_circle_ends() {
-        let layers = layers(3, &BTreeSet::from([(0, 1), (1, 0), (1, 2)]));
+        let layers = arrange_layers(3, &BTreeSet::from([(0, 1), (1, 0), (1, 2)]));
         let slots = layers.rows.iter().flatten();
         let placed = slots.filter(|slot| matches!(slot, Slot::Node(_)));
         assert_eq!(placed.count(), 3);

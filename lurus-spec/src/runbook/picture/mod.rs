@@ -11,8 +11,8 @@ mod svg;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use layers::{Layers, Slot, layers};
-use svg::{Area, Drawing, HUES};
+use layers::{Layers, Slot, arrange_layers};
+use svg::{Area, Drawing, HUE_COUNT};
 
 /// The content of the picture.
 #[derive(Clone, Debug, Default)]
@@ -33,9 +33,9 @@ pub(super) struct Component {
     /// Members that serve.
     pub(super) members: usize,
     /// Clients allowed from outside the cluster, such as `0.0.0.0/0` or the name of a network, with the port.
-    pub(super) open: Vec<(String, String)>,
+    pub(super) external_clients: Vec<(String, String)>,
     /// The number of components that it monitors: too many lines to draw.
-    pub(super) watches: usize,
+    pub(super) monitored_count: usize,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -55,14 +55,14 @@ const NODE_HEIGHT: usize = 40;
 const NODE_GAP: usize = 14;
 const LAYER_GAP: usize = 32;
 /// About how wide a bold character of a name is, and one of the line below it.
-const NAME_WIDTH: usize = 8;
-const CAPTION_WIDTH: usize = 6;
+const NAME_CHAR_WIDTH: usize = 8;
+const CAPTION_CHAR_WIDTH: usize = 6;
 /// Room for a line that passes a layer.
-const PASSING: usize = 14;
+const PASS_THROUGH_WIDTH: usize = 14;
 /// Room between parts of the graph that no line joins.
 const PART_GAP: usize = 36;
 /// More nodes than this in a row make a picture that is wider than a page.
-const ROW: usize = 8;
+const MAX_NODES_PER_ROW: usize = 8;
 /// Above this number of components, the graph is unreadable: they are drawn as a legend without lines.
 pub(super) const MAX_COMPONENTS: usize = 40;
 
@@ -73,7 +73,7 @@ pub(super) fn draw(topology: &Topology) -> String {
     let width = inner + 2 * MARGIN;
     let names = topology.components.iter().map(|component| &*component.name);
     let mut drawing = Drawing::new(colours(names));
-    drawing.text(MARGIN, 42, "title", &topology.cluster);
+    drawing.add_text(MARGIN, 42, "title", &topology.cluster);
     let (top, left) = (62, MARGIN + (inner - graph.width) / 2);
     graph.draw(&mut drawing, topology, left, top);
     let gap = if topology.components.is_empty() {
@@ -94,14 +94,14 @@ fn colours<'a>(names: impl Iterator<Item = &'a str>) -> Vec<usize> {
         .enumerate()
         .map(|(index, name)| {
             // The strong shades are used only when all others are taken.
-            let first = if index < HUES { 0 } else { HUES };
+            let first = if index < HUE_COUNT { 0 } else { HUE_COUNT };
             // FNV-1a, 32 bits: the same on every machine and in every version.
             let hash = name.bytes().fold(0x811c_9dc5_u32, |hash, byte| {
                 (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)
             });
-            let start = usize::try_from(hash).unwrap_or(0) % HUES;
-            let free = (0..HUES)
-                .map(|step| first + (start + step * 5) % HUES)
+            let start = usize::try_from(hash).unwrap_or(0) % HUE_COUNT;
+            let free = (0..HUE_COUNT)
+                .map(|step| first + (start + step * 5) % HUE_COUNT)
                 .find(|colour| taken.insert(*colour));
             // More components than colours: some share one.
             free.unwrap_or(first + start)
@@ -116,7 +116,7 @@ struct Graph {
     /// Rows and middles that a line passes, and the node to which it leads.
     lines: Vec<(Vec<(usize, usize)>, usize)>,
     /// Clients from outside, with their middle, in a row above all others.
-    outside: Vec<(String, usize)>,
+    external_clients: Vec<(String, usize)>,
     node_width: usize,
     width: usize,
     height: usize,
@@ -131,20 +131,20 @@ impl Graph {
             &topology.flows
         };
         let texts = topology.components.iter().map(|component| {
-            let name = component.name.chars().count() * NAME_WIDTH;
-            name.max(caption(component).chars().count() * CAPTION_WIDTH)
+            let name = component.name.chars().count() * NAME_CHAR_WIDTH;
+            name.max(caption(component).chars().count() * CAPTION_CHAR_WIDTH)
         });
         let mut graph = Self {
             nodes: vec![(0, 0); topology.components.len()],
             lines: Vec::new(),
-            outside: Vec::new(),
+            external_clients: Vec::new(),
             node_width: (texts.max().unwrap_or(0) + 16).clamp(96, 170),
             width: 0,
             height: 0,
         };
         let rows = graph.place(flows);
-        graph.place_outside(topology);
-        let rows = rows + usize::from(!graph.outside.is_empty());
+        graph.place_external_clients(topology);
+        let rows = rows + usize::from(!graph.external_clients.is_empty());
         graph.height = (rows * (NODE_HEIGHT + LAYER_GAP)).saturating_sub(LAYER_GAP);
         graph
     }
@@ -156,9 +156,9 @@ impl Graph {
         let (joined, alone): (Vec<_>, Vec<_>) = all.partition(|part| part.len() > 1);
         let parts = joined.into_iter().map(|part| {
             let place = |node: &usize| part.binary_search(node).ok();
-            let own = flows.iter();
-            let own = own.filter_map(|(from, to)| Some((place(from)?, place(to)?)));
-            let layers = layers(part.len(), &own.collect());
+            let part_flows = flows.iter();
+            let part_flows = part_flows.filter_map(|(from, to)| Some((place(from)?, place(to)?)));
+            let layers = arrange_layers(part.len(), &part_flows.collect());
             (part, layers)
         });
         let parts: Vec<(Vec<usize>, Layers)> = parts.collect();
@@ -168,9 +168,9 @@ impl Graph {
         for (part, layers) in parts {
             let left = self.width + if self.width > 0 { PART_GAP } else { 0 };
             let above = ground + 1 - layers.rows.len();
-            let middles = layers.middles(NODE_GAP, &|slot| match slot {
+            let middles = layers.slot_centers(NODE_GAP, &|slot| match slot {
                 Slot::Node(_) => self.node_width,
-                Slot::Passing(..) => PASSING,
+                Slot::PassThrough(..) => PASS_THROUGH_WIDTH,
             });
             let mut places: BTreeMap<Slot, (usize, usize)> = BTreeMap::new();
             for (row, slots) in (above..).zip(&layers.rows) {
@@ -193,10 +193,10 @@ impl Graph {
         }
         let mut row = ground;
         let mut left = self.width + if self.width > 0 { PART_GAP } else { 0 };
-        let mut free_space = ROW.saturating_sub(on_ground);
+        let mut free_space = MAX_NODES_PER_ROW.saturating_sub(on_ground);
         for node in alone.into_iter().flatten() {
             if free_space == 0 {
-                (row, left, free_space) = (row + 1, 0, ROW);
+                (row, left, free_space) = (row + 1, 0, MAX_NODES_PER_ROW);
             }
             self.nodes[node] = (row, left + self.node_width / 2);
             self.width = self.width.max(left + self.node_width);
@@ -207,10 +207,14 @@ impl Graph {
     }
 
     /// Places outside clients above the components that accept them.
-    fn place_outside(&mut self, topology: &Topology) {
+    fn place_external_clients(&mut self, topology: &Topology) {
         let mut entries: BTreeMap<&String, Vec<usize>> = BTreeMap::new();
         for (component, (_, middle)) in topology.components.iter().zip(&self.nodes) {
-            let from: BTreeSet<&String> = component.open.iter().map(|(from, _)| from).collect();
+            let from: BTreeSet<&String> = component
+                .external_clients
+                .iter()
+                .map(|(from, _)| from)
+                .collect();
             for from in from {
                 entries.entry(from).or_default().push(*middle);
             }
@@ -223,7 +227,7 @@ impl Graph {
         let mut left = 0;
         for (middle, from) in wanted {
             let middle = middle.max(left + self.node_width / 2);
-            self.outside.push((from.clone(), middle));
+            self.external_clients.push((from.clone(), middle));
             left = middle + self.node_width / 2 + NODE_GAP;
             self.width = self.width.max(left - NODE_GAP);
         }
@@ -237,33 +241,37 @@ impl Graph {
     }
 
     fn draw(&self, drawing: &mut Drawing, topology: &Topology, x: usize, y: usize) {
-        let first = usize::from(!self.outside.is_empty());
+        let first = usize::from(!self.external_clients.is_empty());
         let area = |(row, middle): (usize, usize)| self.area(x + middle, y, row + first);
         for (points, provider) in &self.lines {
             let mut drawn = Vec::new();
             for (index, point) in points.iter().enumerate() {
                 let area = area(*point);
                 if index > 0 {
-                    drawn.push((area.middle(), area.y));
+                    drawn.push((area.center(), area.y));
                 }
                 if index + 1 < points.len() {
-                    drawn.push((area.middle(), area.bottom()));
+                    drawn.push((area.center(), area.bottom()));
                 }
             }
-            drawing.arrow(&drawn, *provider);
+            drawing.add_arrow(&drawn, *provider);
         }
-        for (outside, middle) in &self.outside {
+        for (outside, middle) in &self.external_clients {
             let from = self.area(x + middle, y, 0);
             for (index, component) in topology.components.iter().enumerate() {
-                if component.open.iter().any(|(from, _)| from == outside) {
+                if component
+                    .external_clients
+                    .iter()
+                    .any(|(from, _)| from == outside)
+                {
                     let to = area(self.nodes[index]);
-                    let points = [(from.middle(), from.bottom()), (to.middle(), to.y)];
-                    drawing.arrow(&points, index);
+                    let points = [(from.center(), from.bottom()), (to.center(), to.y)];
+                    drawing.add_arrow(&points, index);
                 }
             }
-            drawing.area(from, NODE_HEIGHT / 2, "outside");
-            let name = truncate(outside, from.width, NAME_WIDTH);
-            drawing.text(from.middle(), from.y + 24, "node", &name);
+            drawing.add_rect(from, NODE_HEIGHT / 2, "outside");
+            let name = truncate(outside, from.width, NAME_CHAR_WIDTH);
+            drawing.add_text(from.center(), from.y + 24, "node", &name);
         }
         for (index, component) in topology.components.iter().enumerate() {
             draw_node(drawing, component, index, area(self.nodes[index]));
@@ -301,23 +309,27 @@ fn connected_components(nodes: usize, flows: &BTreeSet<(usize, usize)>) -> Vec<V
 }
 
 fn draw_node(drawing: &mut Drawing, component: &Component, index: usize, area: Area) {
-    let class = drawing.colour(index);
-    drawing.area(area, 6, &class);
-    let name = truncate(&component.name, area.width, NAME_WIDTH);
-    drawing.text(area.middle(), area.y + 17, "node", &name);
-    let caption = truncate(&caption(component), area.width, CAPTION_WIDTH);
-    drawing.text(area.middle(), area.y + 32, "kind soft", &caption);
+    let class = drawing.colour_class(index);
+    drawing.add_rect(area, 6, &class);
+    let name = truncate(&component.name, area.width, NAME_CHAR_WIDTH);
+    drawing.add_text(area.center(), area.y + 17, "node", &name);
+    let caption = truncate(&caption(component), area.width, CAPTION_CHAR_WIDTH);
+    drawing.add_text(area.center(), area.y + 32, "kind soft", &caption);
 }
 
 /// `patroni × 3`, `nginx × 2 :80 :443`, `prometheus × 3 → 12`
 fn caption(component: &Component) -> String {
     let mut text = format!("{} × {}", component.kind, component.members);
-    let ports: BTreeSet<&String> = component.open.iter().map(|(_, port)| port).collect();
+    let ports: BTreeSet<&String> = component
+        .external_clients
+        .iter()
+        .map(|(_, port)| port)
+        .collect();
     for port in ports {
         text += &format!(" :{port}");
     }
-    if component.watches > 0 {
-        text += &format!(" → {}", component.watches);
+    if component.monitored_count > 0 {
+        text += &format!(" → {}", component.monitored_count);
     }
     text
 }

@@ -20,7 +20,7 @@ impl Area {
         self.y + self.height
     }
 
-    pub(super) fn middle(&self) -> usize {
+    pub(super) fn center(&self) -> usize {
         self.x + self.width / 2
     }
 }
@@ -34,10 +34,10 @@ pub(super) struct Drawing {
 }
 
 /// So many hues are told apart; each exists in a light and in a strong shade.
-pub(super) const HUES: usize = 12;
+pub(super) const HUE_COUNT: usize = 12;
 
 impl Drawing {
-    /// A drawing of things with these colours, below twice [`HUES`].
+    /// A drawing of things with these colours, below twice [`HUE_COUNT`].
     pub(super) fn new(colours: Vec<usize>) -> Self {
         Self {
             shapes: String::new(),
@@ -46,7 +46,7 @@ impl Drawing {
     }
 
     /// A rectangle with round corners. A class says how it looks.
-    pub(super) fn area(&mut self, area: Area, radius: usize, class: &str) {
+    pub(super) fn add_rect(&mut self, area: Area, radius: usize, class: &str) {
         let Area {
             x,
             y,
@@ -60,8 +60,8 @@ impl Drawing {
     }
 
     /// A line of text whose baseline begins, ends or has its middle at a point, as its class says.
-    pub(super) fn text(&mut self, x: usize, y: usize, class: &str, text: &str) {
-        let text = escaped(text);
+    pub(super) fn add_text(&mut self, x: usize, y: usize, class: &str, text: &str) {
+        let text = escape_xml(text);
         let _ = writeln!(
             self.shapes,
             "<text x=\"{x}\" y=\"{y}\" class=\"{class}\">{text}</text>"
@@ -69,7 +69,7 @@ impl Drawing {
     }
 
     /// A curve from above to below through points, with an arrow at its end, in the colour of a thing.
-    pub(super) fn arrow(&mut self, points: &[(usize, usize)], thing: usize) {
+    pub(super) fn add_arrow(&mut self, points: &[(usize, usize)], item: usize) {
         let Some(((x, y), rest)) = points.split_first() else {
             return;
         };
@@ -81,7 +81,7 @@ impl Drawing {
             before = (*x, *y);
         }
         let (x, y) = before;
-        let class = self.colour(thing);
+        let class = self.colour_class(item);
         let _ = writeln!(
             self.shapes,
             "<path d=\"{path}\" class=\"line {class}\"/>\n<path d=\"M{} {} L{x} {y} L{} {}\" class=\"line {class}\"/>",
@@ -93,36 +93,36 @@ impl Drawing {
     }
 
     /// The class of a thing's colour.
-    pub(super) fn colour(&self, thing: usize) -> String {
-        format!("c{}", self.colours.get(thing).copied().unwrap_or(0))
+    pub(super) fn colour_class(&self, item: usize) -> String {
+        format!("c{}", self.colours.get(item).copied().unwrap_or(0))
     }
 
     pub(super) fn document(&self, note: &str, title: &str, width: usize, height: usize) -> String {
         let mut styles = STYLE.to_owned();
-        let mut dark = DARK.to_owned();
+        let mut dark = DARK_STYLE.to_owned();
         for index in self.colours.iter().collect::<BTreeSet<_>>() {
-            let hue = index % HUES * 360 / HUES;
-            let strength = if *index < HUES { 0 } else { 12 };
+            let hue = index % HUE_COUNT * 360 / HUE_COUNT;
+            let strength = if *index < HUE_COUNT { 0 } else { 12 };
             let _ = writeln!(
                 styles,
                 "rect.c{index}{{fill:{};stroke:{}}} .line.c{index}{{stroke:{}}}",
-                colour(hue, 70, 90 - strength),
-                colour(hue, 45, 50),
-                colour(hue, 45, 50),
+                hsl_to_hex(hue, 70, 90 - strength),
+                hsl_to_hex(hue, 45, 50),
+                hsl_to_hex(hue, 45, 50),
             );
             let _ = writeln!(
                 dark,
                 "rect.c{index}{{fill:{};stroke:{}}} .line.c{index}{{stroke:{}}}",
-                colour(hue, 40, 22 + strength),
-                colour(hue, 45, 58),
-                colour(hue, 45, 58),
+                hsl_to_hex(hue, 40, 22 + strength),
+                hsl_to_hex(hue, 45, 58),
+                hsl_to_hex(hue, 45, 58),
             );
         }
         format!(
             "<!-- {} -->\n<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\" role=\"img\">\n<title>{}</title>\n<style>\n{styles}@media (prefers-color-scheme: dark) {{\n{dark}}}\n</style>\n<rect width=\"{width}\" height=\"{height}\" class=\"page\"/>\n{}</svg>\n",
             // A comment cannot hold two hyphens.
-            escaped(note).replace("--", "- -"),
-            escaped(title),
+            escape_xml(note).replace("--", "- -"),
+            escape_xml(title),
             self.shapes
         )
     }
@@ -147,7 +147,7 @@ text.middle{text-anchor:middle}
 .grey{stroke:#818b98}
 ";
 
-const DARK: &str = "\
+const DARK_STYLE: &str = "\
 text{fill:#f0f6fc}
 text.soft{fill:#9198a1}
 .page{fill:#0d1117}
@@ -158,7 +158,7 @@ text.soft{fill:#9198a1}
 ";
 
 /// Text as XML shows it. What no XML document may hold becomes a question mark.
-pub(super) fn escaped(text: &str) -> String {
+pub(super) fn escape_xml(text: &str) -> String {
     text.chars()
         .fold(String::with_capacity(text.len()), |mut out, c| {
             match c {
@@ -176,7 +176,7 @@ pub(super) fn escaped(text: &str) -> String {
 }
 
 /// A colour by hue (degrees), saturation and lightness (per cent), as `#rrggbb`: not every renderer knows `hsl()`.
-fn colour(hue: usize, saturation: usize, lightness: usize) -> String {
+fn hsl_to_hex(hue: usize, saturation: usize, lightness: usize) -> String {
     // In thousandths, as in the definition of HSL in CSS Color 4.
     let (saturation, lightness) = (saturation * 10, lightness * 10);
     let chroma = saturation * lightness.min(1000 - lightness) / 1000;
@@ -202,7 +202,7 @@ mod tests {
     #[test]
     fn hostile_text_stays_text() {
         assert_eq!(
-            escaped("</text><script>&\"\n\u{7}"),
+            escape_xml("</text><script>&\"\n\u{7}"),
             "&lt;/text&gt;&lt;script&gt;&amp;&quot; ?"
         );
         let document = Drawing::new(vec![0]).document("a --> b", "<t>", 1, 1);
@@ -213,7 +213,7 @@ mod tests {
     #[test]
     fn colours_are_those_of_css() {
         let check = |hue, saturation, lightness, expected: &str| {
-            assert_eq!(colour(hue, saturation, lightness), expected);
+            assert_eq!(hsl_to_hex(hue, saturation, lightness), expected);
         };
         check(0, 100, 50, "#ff0000");
         check(120, 100, 50, "#00ff00");

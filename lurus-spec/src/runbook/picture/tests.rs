@@ -1,9 +1,9 @@
 use super::*;
 
 /// A component: its name, its kind, the host of each member, and the components to which it connects.
-type Described<'a> = (&'a str, &'a str, &'a [usize], &'a [usize]);
+type ComponentSpec<'a> = (&'a str, &'a str, &'a [usize], &'a [usize]);
 
-fn topology(hosts: &[(&str, &str)], components: &[Described<'_>]) -> Topology {
+fn topology(hosts: &[(&str, &str)], components: &[ComponentSpec<'_>]) -> Topology {
     let mut drawn: Vec<Host> = (1..)
         .zip(hosts)
         .map(|(number, (name, zone))| Host {
@@ -44,7 +44,7 @@ fn topology(hosts: &[(&str, &str)], components: &[Described<'_>]) -> Topology {
 fn three_hosts() -> Topology {
     let all: &[usize] = &[0, 1, 2];
     let twice: &[usize] = &[0, 0, 1, 1, 2, 2];
-    let components: &[Described<'_>] = &[
+    let components: &[ComponentSpec<'_>] = &[
         ("vip", "vip", all, &[1]),
         ("edge", "nginx", all, &[2]),
         ("caddy", "caddy", all, &[3, 8]),
@@ -70,10 +70,10 @@ fn three_hosts() -> Topology {
     ];
     let hosts = [("node-1", "a"), ("node-2", "b"), ("node-3", "c")];
     let mut topology = topology(&hosts, components);
-    topology.components[0].open = [("0.0.0.0/0", "80"), ("0.0.0.0/0", "443")]
+    topology.components[0].external_clients = [("0.0.0.0/0", "80"), ("0.0.0.0/0", "443")]
         .map(|(from, port)| (from.to_owned(), port.to_owned()))
         .to_vec();
-    topology.components[17].watches = 18;
+    topology.components[17].monitored_count = 18;
     topology
 }
 

@@ -10,7 +10,7 @@ use crate::yaml::{Node, map};
 impl DeployedMember<'_> {
     /// The `build` of the member's service; `None` if its image is pulled, or built by another service.
     pub(super) fn build(&self) -> Option<Node> {
-        self.workload.to_build()?;
+        self.workload.required_build()?;
         let is_builder = match self.delivery {
             Delivery::Replaced => {
                 let first = self.with_same_image().flat_map(|it| &it.members).next()?;
@@ -19,22 +19,22 @@ impl DeployedMember<'_> {
             // A host starts its members one at a time, so any of them may be the first to need the image.
             Delivery::InPlace => !self.is_task_of_builder(),
         };
-        is_builder.then(|| self.context())
+        is_builder.then(|| self.build_context())
     }
 
     /// The service that builds an image for several stacks. Each of them has to start alone, and Compose merges equal services of
     /// included files.
     pub(in crate::targets) fn shared_builder(&self) -> Option<(String, Node)> {
-        if self.workload.to_build().is_none() || !self.spans_stacks() {
+        if self.workload.required_build().is_none() || !self.spans_stacks() {
             return None;
         }
         let service = map([("image", self.workload.image.to_string())])
-            .with("build", self.context())
+            .with("build", self.build_context())
             .with_some("pull_policy", self.pull_policy())
             .with("scale", 0_u32)
             .with("network_mode", "none");
         let first = self.with_same_image().next()?;
-        Some((Helper::Image.of(&first.name), service))
+        Some((Helper::Image.service_name(&first.name), service))
     }
 
     pub(super) fn pull_policy(&self) -> Option<&'static str> {
@@ -45,7 +45,7 @@ impl DeployedMember<'_> {
         dockerfile::folder(self.plan, self.workload)
     }
 
-    fn context(&self) -> Node {
+    fn build_context(&self) -> Node {
         map([("context", format!("./{}", self.build_path()))])
     }
 

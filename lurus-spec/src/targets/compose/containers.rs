@@ -25,7 +25,7 @@ pub struct Container {
 const FORMAT: &str = "{{.ID}}\t{{.Label \"com.docker.compose.service\"}}\t{{.State}}\t{{.Status}}";
 
 /// When a container is ready: its kind, state and health. Its exit code must be 0.
-const READY: [(ServiceKind, &str, &str); 3] = [
+const READY_STATES: [(ServiceKind, &str, &str); 3] = [
     (ServiceKind::Server, "running", ""),
     (ServiceKind::Server, "running", "healthy"),
     (ServiceKind::Task, "exited", ""),
@@ -33,14 +33,16 @@ const READY: [(ServiceKind, &str, &str); 3] = [
 
 impl Container {
     /// The `health` of a container whose check has timed out when it was repeated.
-    pub const UNANSWERED: &str = "not answering its health check";
+    pub const HEALTH_TIMED_OUT: &str = "not answering its health check";
 
     /// The format of `docker compose ps` in which scripts ask whether containers are ready.
-    pub const STATES: &str = "{{.Service}}:{{.State}}:{{.Health}}:{{.ExitCode}}";
+    pub const STATES_FORMAT: &str = "{{.Service}}:{{.State}}:{{.Health}}:{{.ExitCode}}";
 
-    /// An extended regular expression for what follows the service in [`Self::STATES`], if a container is ready as one of these kinds.
+    /// An extended regular expression for what follows the service in [`Self::STATES_FORMAT`], if a container is ready as one of these kinds.
     pub fn ready_pattern(kinds: &[ServiceKind]) -> String {
-        let ready = READY.iter().filter(|(kind, ..)| kinds.contains(kind));
+        let ready = READY_STATES
+            .iter()
+            .filter(|(kind, ..)| kinds.contains(kind));
         let ready: Vec<String> = ready
             .map(|(_, state, health)| format!("{state}:{health}:0"))
             .collect();
@@ -49,12 +51,12 @@ impl Container {
 
     /// The arguments of `docker` that list every container of a project, running or not. `docker compose ps` would read all
     /// files of the project first.
-    pub fn list(project: &str) -> Vec<String> {
-        Self::list_as(Some(project), FORMAT)
+    pub fn list_args(project: &str) -> Vec<String> {
+        Self::list_args_with_format(Some(project), FORMAT)
     }
 
     /// The same with other columns, and for all projects if none is named.
-    pub fn list_as(project: Option<&str>, format: &str) -> Vec<String> {
+    pub fn list_args_with_format(project: Option<&str>, format: &str) -> Vec<String> {
         // An image that Compose has built has the labels of its project and service, and passes them on to whatever `docker run` starts
         // from it. Only the containers that Compose has made have this label.
         let made = "label=com.docker.compose.oneoff".to_owned();
@@ -70,7 +72,7 @@ impl Container {
     pub fn parse(text: &str) -> Option<Vec<Self>> {
         let lines = text.lines().filter(|line| !line.trim().is_empty());
         let mut all: Vec<Self> = lines.map(Self::line).collect::<Option<_>>()?;
-        all.retain(|container| !Helper::is_one(&container.service));
+        all.retain(|container| !Helper::is_helper_service(&container.service));
         Some(all)
     }
 
@@ -88,7 +90,7 @@ impl Container {
             state,
             health: match remark {
                 "health: starting" => "starting".to_owned(),
-                "health: unknown" => Self::UNANSWERED.to_owned(),
+                "health: unknown" => Self::HEALTH_TIMED_OUT.to_owned(),
                 "healthy" | "unhealthy" => remark.to_owned(),
                 _ => String::new(),
             },
@@ -97,12 +99,12 @@ impl Container {
     }
 
     /// The arguments of `docker` that print the end of its log.
-    pub fn log(&self) -> [&str; 5] {
+    pub fn log_args(&self) -> [&str; 5] {
         ["logs", "--timestamps", "--tail", "20", &self.id]
     }
 
     /// The lines of that command in the order in which they were written. Otherwise an old error would seem to be the last word.
-    pub fn in_order<'t>(out: &'t str, errors: &'t str) -> Vec<&'t str> {
+    pub fn sort_log_lines<'t>(out: &'t str, errors: &'t str) -> Vec<&'t str> {
         // The engine pads its times, so they sort as text.
         let is_time = |word: &str| word.starts_with(char::is_numeric) && word.ends_with('Z');
         let lines = out.lines().chain(errors.lines()).map(|line| {
@@ -115,9 +117,9 @@ impl Container {
     }
 
     /// Why it is not ready yet; `None` when it is ready.
-    pub fn shortfall(&self, kind: ServiceKind) -> Option<String> {
+    pub fn not_ready_reason(&self, kind: ServiceKind) -> Option<String> {
         let (state, health) = (self.state.as_str(), self.health.as_str());
-        if self.exit_code == 0 && READY.contains(&(kind, state, health)) {
+        if self.exit_code == 0 && READY_STATES.contains(&(kind, state, health)) {
             return None;
         }
         Some(match (kind, state) {
@@ -136,15 +138,15 @@ pub struct ObservedContainer {
     /// Its image, as its file named it. If that name means another image by now, the digest of its own.
     pub image: String,
     /// The digest of its service, as compose computed it.
-    pub service: String,
+    pub service_digest: String,
     /// The digest of the files that it read when it started; empty if there are none.
-    pub files: String,
+    pub files_digest: String,
 }
 
 impl ObservedContainer {
     /// The command that lists the containers of a cluster with what they were made from. Those that somebody runs once, by hand
     /// or by a schedule, are left out.
-    pub(in crate::targets) fn list(cluster: Identity<'_>) -> String {
+    pub(in crate::targets) fn list_command(cluster: Identity<'_>) -> String {
         let project = format!("label=com.docker.compose.project={}", cluster.project());
         let files = cluster.label("config");
         let format = format!(
@@ -165,29 +167,29 @@ impl ObservedContainer {
     }
 
     /// The command that prints the ID and the restart count of each container that has run for less than two minutes.
-    pub(in crate::targets) fn restarts(cluster: Identity<'_>) -> String {
+    pub(in crate::targets) fn restart_counts_command(cluster: Identity<'_>) -> String {
         let script = r#"all=$(docker ps --filter "$0" --filter label=com.docker.compose.oneoff=False --format "{{.ID}} {{.Status}}") || exit; young=$(echo "$all" | sed -nE "s/ Up .*(second|a minute).*//p"); [ -z "$young" ] || docker inspect --format "{{.Id}} {{.RestartCount}}" $young"#;
         let project = format!("label=com.docker.compose.project={}", cluster.project());
         shell::line(["sh", "-c", script, &project])
     }
 
     /// Reads the output of `list`. Other lines, such as warnings, are skipped.
-    pub fn read(text: &str) -> Vec<Self> {
+    pub fn parse(text: &str) -> Vec<Self> {
         let lines = text.lines().filter_map(|line| {
             let mut fields = line.split('\t').skip(4).map(str::to_owned);
             Some(Self {
                 image: fields.next()?,
-                service: fields.next()?,
-                files: fields.next()?,
+                service_digest: fields.next()?,
+                files_digest: fields.next()?,
                 container: Container::line(line)
-                    .filter(|candidate| !Helper::is_one(&candidate.service))?,
+                    .filter(|candidate| !Helper::is_helper_service(&candidate.service))?,
             })
         });
         lines.collect()
     }
 
     /// How it differs from its service; `None` if it was made from it. `digest` is the service's, as compose computes it now.
-    pub fn differs(&self, service: &ComposeService, digest: Option<&str>) -> Option<String> {
+    pub fn difference(&self, service: &ComposeService, digest: Option<&str>) -> Option<String> {
         let described = service.image();
         let pin = |image: &str| image.split_once('@').map(|(_, digest)| digest.to_owned());
         if self.image.starts_with("sha256:") {
@@ -199,19 +201,19 @@ impl ObservedContainer {
             return Some(format!("runs {} instead of {described}", self.image));
         }
         // `up --no-deps` leaves the dependencies out of the digest, so that of a service with dependencies says nothing.
-        let is_older =
-            service.needs().is_empty() && digest.is_some_and(|digest| digest != self.service);
-        let is_older = is_older || service.files_digest().unwrap_or_default() != self.files;
+        let is_older = service.dependencies().is_empty()
+            && digest.is_some_and(|digest| digest != self.service_digest);
+        let is_older = is_older || service.files_digest().unwrap_or_default() != self.files_digest;
         is_older.then(|| "was made from older files".to_owned())
     }
 }
 
 /// Why each service is not ready yet. Services that are ready are left out.
-pub fn shortfalls<'s>(
+pub fn not_ready_reasons<'s>(
     services: impl IntoIterator<Item = (&'s str, ServiceKind)>,
     containers: &[Container],
 ) -> BTreeMap<&'s str, String> {
-    let shortfall = |service: &str, kind| {
+    let not_ready_reason = |service: &str, kind| {
         let service_containers = containers.iter();
         let mut service_containers = service_containers
             .filter(|container| container.service == service)
@@ -219,11 +221,11 @@ pub fn shortfalls<'s>(
         if service_containers.peek().is_none() {
             return Some("not created".to_owned());
         }
-        service_containers.find_map(|container| container.shortfall(kind))
+        service_containers.find_map(|container| container.not_ready_reason(kind))
     };
     let services = services.into_iter();
     services
-        .filter_map(|(service, kind)| Some((service, shortfall(service, kind)?)))
+        .filter_map(|(service, kind)| Some((service, not_ready_reason(service, kind)?)))
         .collect()
 }
 
@@ -232,7 +234,7 @@ mod tests {
     use super::*;
     use crate::targets::compose::ComposeFile;
 
-    const SETTLED: [&str; 4] = [
+    const READY_LINES: [&str; 4] = [
         "1\ta-1\trunning\tUp 5 minutes (healthy)",
         "2\ta-init\texited\tExited (0) 4 minutes ago",
         "3\tb-1\trunning\tUp 5 minutes",
@@ -247,14 +249,14 @@ mod tests {
             ("a-1", ServiceKind::Server),
             ("a-init", ServiceKind::Task),
         ];
-        let found = shortfalls(services, &Container::parse(&lines.join("\n")).unwrap());
+        let found = not_ready_reasons(services, &Container::parse(&lines.join("\n")).unwrap());
         let found: Vec<(&str, &str)> = found.iter().map(|(name, why)| (*name, &**why)).collect();
         assert_eq!(found, expected);
     }
 
     #[test]
     fn a_container_is_not_listed_for_the_labels_of_its_image() {
-        let filters = |project| Container::list_as(project, "")[4..].join(" ");
+        let filters = |project| Container::list_args_with_format(project, "")[4..].join(" ");
         let made = "--filter label=com.docker.compose.oneoff";
         assert_eq!(filters(None), made);
         let project_filter = format!("--filter label=com.docker.compose.project=a {made}");
@@ -265,10 +267,10 @@ mod tests {
     fn an_old_error_stands_before_later_output() {
         let out = "2026-12-26T06:03:40.100000000Z ready\n2026-12-26T06:09:53.000000000Z done\n";
         let errors = "2026-12-26T06:03:40.090000000Z no primary yet\n";
-        let lines = Container::in_order(out, errors);
+        let lines = Container::sort_log_lines(out, errors);
         assert_eq!(lines, ["no primary yet", "ready", "done"]);
         let refused = "Error: No such container: 1";
-        assert_eq!(Container::in_order("", refused), [refused]);
+        assert_eq!(Container::sort_log_lines("", refused), [refused]);
     }
 
     /// As Docker 20.10 and Compose 2.26 print them, of a project with two services.
@@ -290,15 +292,15 @@ services:
     depends_on: {store-1: {condition: service_started}}
     labels: {lurus.config: \"c150aac409378853\"}
 ";
-        let made = &ObservedContainer::read(&SAMPLE.replace(change.0, change.1))[at];
-        let file = ComposeFile::read(file).unwrap();
+        let made = &ObservedContainer::parse(&SAMPLE.replace(change.0, change.1))[at];
+        let file = ComposeFile::parse(file).unwrap();
         let service = &file.services[&made.container.service];
-        made.differs(service, Some(digest))
+        made.difference(service, Some(digest))
     }
 
     #[test]
     fn a_container_is_compared_with_its_service() {
-        assert_eq!(ObservedContainer::read(SAMPLE).len(), 2);
+        assert_eq!(ObservedContainer::parse(SAMPLE).len(), 2);
         let same = ("", "");
         assert_eq!(differs(0, same, "6143f45365ae"), None);
         let older = Some("was made from older files".to_owned());
@@ -318,11 +320,11 @@ services:
         let image = |running: &str, described: &str| {
             let made = ObservedContainer {
                 image: running.to_owned(),
-                ..ObservedContainer::read(SAMPLE).remove(0)
+                ..ObservedContainer::parse(SAMPLE).remove(0)
             };
             let file = format!("services: {{a: {{image: \"{described}\"}}}}");
-            let service = &ComposeFile::read(&file).unwrap().services["a"];
-            let found = made.differs(service, None);
+            let service = &ComposeFile::parse(&file).unwrap().services["a"];
+            let found = made.difference(service, None);
             found.unwrap_or_default()
         };
         let other = image("store:7.2.5-alpine", "store:7.2.17-alpine");
@@ -342,7 +344,7 @@ services:
 
     #[test]
     fn servers_must_be_healthy_and_tasks_must_have_ended() {
-        check(&SETTLED, &[]);
+        check(&READY_LINES, &[]);
         for (place, state, expected) in [
             (0, "running\tUp 2 seconds (health: starting)", "starting"),
             (0, "running\tUp 5 minutes (unhealthy)", "unhealthy"),
@@ -352,13 +354,13 @@ services:
             (2, "exited\tExited (0) now", "exited with 0"),
             (2, "created\tCreated", "created"),
         ] {
-            let mut lines = SETTLED;
+            let mut lines = READY_LINES;
             let service = lines[place].split('\t').nth(1).unwrap();
             let line = format!("9\t{service}\t{state}");
             lines[place] = &line;
             check(&lines, &[(service, expected)]);
         }
-        check(&SETTLED[..3], &[("b-task", "not created")]);
+        check(&READY_LINES[..3], &[("b-task", "not created")]);
         assert_eq!(Container::parse("1\ta-1"), None);
     }
 }

@@ -22,11 +22,11 @@ pub(in crate::targets) enum Helper {
 
 impl Helper {
     /// The name of its service. No name of a member has an underscore.
-    pub(in crate::targets) fn of(self, owner: impl Display) -> String {
-        format!("{owner}{}", self.suffix())
+    pub(in crate::targets) fn service_name(self, owner: impl Display) -> String {
+        format!("{owner}{}", self.name_suffix())
     }
 
-    pub(super) fn is_one(service: &str) -> bool {
+    pub(super) fn is_helper_service(service: &str) -> bool {
         let all = [
             Self::Image,
             Self::Migration,
@@ -34,10 +34,11 @@ impl Helper {
             Self::Setup,
             Self::Wait,
         ];
-        all.iter().any(|helper| service.ends_with(helper.suffix()))
+        all.iter()
+            .any(|helper| service.ends_with(helper.name_suffix()))
     }
 
-    fn suffix(self) -> &'static str {
+    fn name_suffix(self) -> &'static str {
         match self {
             Self::Image => "_image",
             Self::Migration => "_migration",
@@ -50,8 +51,8 @@ impl Helper {
 
 impl DeployedMember<'_> {
     /// A service with the member's image, variables and files that runs once. It has no command yet, and none of the keys `without`.
-    pub(in crate::targets) fn one_off(&self, network: Node, without: &[&str]) -> Node {
-        const OF_MEMBERS: [&str; 7] = [
+    pub(in crate::targets) fn one_off_service(&self, network: Node, without: &[&str]) -> Node {
+        const MEMBER_KEYS: [&str; 7] = [
             "build",
             "command",
             "healthcheck",
@@ -62,10 +63,11 @@ impl DeployedMember<'_> {
         ];
         let mut service = self.definition(network);
         if let Node::Map(entries) = &mut service {
-            entries.retain(|(key, _)| !OF_MEMBERS.iter().chain(without).any(|own| **own == **key));
+            entries.retain(|(key, _)| !MEMBER_KEYS.iter().chain(without).any(|own| **own == **key));
         }
         service.map_strings(&|text| {
-            Text::open(text).map_or_else(|| text.to_owned(), |open| self.filled(&open))
+            Text::decode_if_templated(text)
+                .map_or_else(|| text.to_owned(), |open| self.fill_open_symbols(&open))
         })
     }
 }

@@ -24,18 +24,18 @@ use crate::plan::{
 use crate::targets::client_auth::{CLIENT_AUTH, client_auth};
 use crate::targets::file_content::render_file;
 use crate::targets::migration::{MIGRATION, command_digest};
-use crate::targets::numbers::{seconds, sized};
+use crate::targets::numbers::{format_byte_size, format_duration};
 use crate::targets::shell;
 use crate::yaml::{Node, Template, document, key, map, seq};
 
-pub use containers::{Container, ObservedContainer, shortfalls};
+pub use containers::{Container, ObservedContainer, not_ready_reasons};
 pub(super) use helper::Helper;
-pub(super) use queries::{all_at_once, of_project};
-pub use queries::{answers, digests};
+pub(super) use queries::{batch_commands, project_queries};
+pub use queries::{parse_digests, parse_outputs};
 pub(super) use read::read_storage;
 pub use read::{ComposeFile, ComposeMount, ComposeService, ServiceKind, is_compose_file};
 pub(super) use scripts::Scripts;
-pub use scripts::{CHECK_IMAGES, FILL_SECRETS, FILLED};
+pub use scripts::{CHECK_IMAGES_SCRIPT, FILL_SECRETS_SCRIPT, FILLED_SECRETS_DIR};
 
 /// A member, and what its target decides about it.
 pub(super) struct DeployedMember<'a> {
@@ -43,7 +43,7 @@ pub(super) struct DeployedMember<'a> {
     pub(super) workload: &'a Workload,
     pub(super) member: &'a Member,
     /// Fills a symbol other than a secret.
-    pub(super) fill: &'a dyn Fn(&Member, &Symbol) -> String,
+    pub(super) fill_symbol: &'a dyn Fn(&Member, &Symbol) -> String,
     /// Whether a member is started by the same compose project.
     pub(super) is_in_project: &'a dyn Fn(&Member) -> bool,
     pub(super) delivery: Delivery,
@@ -54,7 +54,7 @@ pub(super) struct DeployedMember<'a> {
 const MIN_INTERVAL: Duration = Duration::secs(10);
 
 /// The second line of a host's Compose file.
-const HOW_TO_DEPLOY: &str = "\nDeploy a change with apply.sh beside this file, or with `cargo xtask rollout`: \
+const DEPLOY_HINT: &str = "\nDeploy a change with apply.sh beside this file, or with `cargo xtask rollout`: \
     `docker compose up` does not reload, migrate or wait for replicas.";
 
 /// How a changed file reaches a running member.
@@ -70,7 +70,7 @@ pub(super) enum Delivery {
 impl Delivery {
     /// How a directory of the host is mounted. In production, later mounts of the host appear in it. A development engine may
     /// itself run in a container, where that does not work.
-    fn access(self) -> &'static str {
+    fn mount_mode(self) -> &'static str {
         match self {
             Self::InPlace => "ro,rslave",
             Self::Replaced => "ro",
@@ -93,7 +93,7 @@ pub(super) enum Sudo {
 }
 
 impl Sudo {
-    fn before(self, line: String) -> String {
+    fn prefix_command(self, line: String) -> String {
         match self {
             Self::Yes => format!("sudo {line}"),
             Self::No => line,
@@ -112,7 +112,7 @@ pub(super) fn command(
     sudo: Sudo,
     file: &str,
     member: &Member,
-    act: &MemberAction,
+    action: &MemberAction,
     fill: &dyn Fn(&Symbol) -> String,
 ) -> Option<String> {
     // An identity, from which engines derive the names of containers, networks and volumes.
@@ -121,63 +121,65 @@ pub(super) fn command(
     let known = ["docker", "compose", "-p", &project];
     let described = ["docker", "compose", "-f", file];
     let with = |head: [&str; 4], args: &[&str]| shell::line(head.iter().chain(args));
-    Some(sudo.before(match act {
+    Some(sudo.prefix_command(match action {
         // An engine has no scheduler, and keeps nothing about a run that has ended.
         MemberAction::OnHost(_)
-        | MemberAction::Forget
+        | MemberAction::ClearElectionState
         | MemberAction::LastRun
         | MemberAction::Pause
         | MemberAction::Resume
-        | MemberAction::GiveUp
-        | MemberAction::Visit(_) => {
+        | MemberAction::AbandonRuns
+        | MemberAction::PortForward(_) => {
             return None;
         }
         MemberAction::Logs if is_scheduled(plan, member) => return None,
         // The fixed container name prevents two runs at the same time.
-        MemberAction::Repeat if is_scheduled(plan, member) => {
-            let called = format!("{project}-{name}");
-            let run = ["run", "--rm", "--no-deps", "-T", "--name", &called, name];
+        MemberAction::Rerun if is_scheduled(plan, member) => {
+            let full_name = format!("{project}-{name}");
+            let run = ["run", "--rm", "--no-deps", "-T", "--name", &full_name, name];
             with(described, &run)
         }
         MemberAction::Run(args) => {
             let args = Vec::from_iter(args.iter().map(|word| Text::fill(word, fill)));
-            with(known, &inside(&["exec", "-T", name], &args))
+            with(known, &concat_args(&["exec", "-T", name], &args))
         }
         MemberAction::Logs => with(known, &["logs", "--tail", "50", name]),
-        MemberAction::Stop | MemberAction::Start | MemberAction::Erase => {
-            return at_once(plan, sudo, file, &[member], act);
+        MemberAction::Stop | MemberAction::Start | MemberAction::EraseVolumes => {
+            return batch_command(plan, sudo, file, &[member], action);
         }
         MemberAction::Restart => with(known, &["restart", name]),
-        MemberAction::Repeat => shell::line([
+        MemberAction::Rerun => shell::line([
             "docker",
             "start",
             "--attach",
             &format!("{project}-{name}-1"),
         ]),
         // `--use-aliases` gives it the member's name on the network, so that its peers find it.
-        MemberAction::Instead(args) => {
+        MemberAction::RunOneOff(args) => {
             let args: Vec<String> = args.iter().map(|word| word.resolve(fill)).collect();
             let run = ["run", "--rm", "--no-deps", "--use-aliases", name];
-            with(described, &inside(&run, &args))
+            with(described, &concat_args(&run, &args))
         }
     }))
 }
 
 /// The command that does the same to several members of one engine; `None` if each needs its own.
-pub(super) fn at_once(
+pub(super) fn batch_command(
     plan: &Plan,
     sudo: Sudo,
     file: &str,
     members: &[&Member],
-    act: &MemberAction,
+    action: &MemberAction,
 ) -> Option<String> {
     let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
     let described = ["docker", "compose", "-f", file];
-    let with = |args: &[&str]| sudo.before(shell::line(described.iter().chain(args).chain(&names)));
-    match act {
+    let with = |args: &[&str]| {
+        sudo.prefix_command(shell::line(described.iter().chain(args).chain(&names)))
+    };
+    match action {
         MemberAction::Stop => Some(with(&["stop"])),
         MemberAction::Start => Some(with(&["up", "-d", "--no-deps"])),
-        MemberAction::Erase => {
+        MemberAction::EraseVolumes => {
             let project = plan.identity().project();
             let volumes = members.iter().flat_map(|member| {
                 let workload = plan.member(&member.name).map(|(workload, _)| workload);
@@ -191,32 +193,32 @@ pub(super) fn at_once(
             Some(format!(
                 "{} && {}",
                 with(&["rm", "--force", "--stop"]),
-                sudo.before(shell::line(rm.into_iter().chain(volumes)))
+                sudo.prefix_command(shell::line(rm.into_iter().chain(volumes)))
             ))
         }
         MemberAction::Run(_)
         | MemberAction::OnHost(_)
         | MemberAction::Logs
         | MemberAction::Restart
-        | MemberAction::Repeat
+        | MemberAction::Rerun
         | MemberAction::LastRun
         | MemberAction::Pause
         | MemberAction::Resume
-        | MemberAction::GiveUp
-        | MemberAction::Forget
-        | MemberAction::Instead(_)
-        | MemberAction::Visit(_) => None,
+        | MemberAction::AbandonRuns
+        | MemberAction::ClearElectionState
+        | MemberAction::RunOneOff(_)
+        | MemberAction::PortForward(_) => None,
     }
 }
 
 /// The members of a step that does the same to all of them; `None` if it does several things.
 pub(super) fn uniform_action<'a>(
-    acts: &[(&'a Member, &'a MemberAction)],
+    actions: &[(&'a Member, &'a MemberAction)],
 ) -> Option<(&'a MemberAction, Vec<&'a Member>)> {
-    let (_, first) = *acts.first()?;
-    let members = acts
+    let (_, first) = *actions.first()?;
+    let members = actions
         .iter()
-        .map(|(member, act)| (*act == first).then_some(*member));
+        .map(|(member, action)| (*action == first).then_some(*member));
     Some((first, members.collect::<Option<_>>()?))
 }
 
@@ -227,7 +229,7 @@ fn is_scheduled(plan: &Plan, member: &Member) -> bool {
     members.any(|one| one.name == member.name)
 }
 
-fn inside<'a>(head: &[&'a str], args: &'a [String]) -> Vec<&'a str> {
+fn concat_args<'a>(head: &[&'a str], args: &'a [String]) -> Vec<&'a str> {
     let args = args.iter().map(String::as_str);
     head.iter().copied().chain(args).collect()
 }
@@ -238,7 +240,7 @@ pub(super) type Services = BTreeMap<Name, Template<Text>>;
 /// Writes the compose file of these members, each with the entries by which the target connects it, and their own files.
 /// Services are kept in `known` for the next file. Without it, each is printed on its own: the entries of its members differ.
 /// `more` may have `networks`, and `services` that are not members.
-pub(super) fn write(
+pub(super) fn write_compose_file(
     tree: &mut FileTree,
     path: &str,
     plan: &Plan,
@@ -252,7 +254,7 @@ pub(super) fn write(
         .iter()
         .any(|(own, _)| own.delivery == Delivery::InPlace)
     {
-        heading += HOW_TO_DEPLOY;
+        heading += DEPLOY_HINT;
     }
     let mut text = document(&heading, &project);
     key(&mut text, "services", 0);
@@ -272,10 +274,10 @@ pub(super) fn write(
             Some(_) | None => own.insert(deployed.service(network)),
         };
         key(&mut text, name, 2);
-        service.fill(&mut text, |text| deployed.filled(text));
+        service.fill(&mut text, |text| deployed.fill_open_symbols(text));
         // The engine does not notice when a mounted file changes. So the last label has the digest of the files that are read
         // only at start: when it changes, the container is recreated.
-        if let Some(digest) = deployed.files(tree) {
+        if let Some(digest) = deployed.write_files(tree) {
             map([(config.clone(), digest)]).print(&mut text, 6);
         }
         let names = workload.volumes_of(member).iter();
@@ -290,7 +292,7 @@ pub(super) fn write(
         readers.insert(name.to_owned());
         // All members of a workload have the same connections.
         if told.insert(&workload.name) {
-            for (path, file) in deployed.connections() {
+            for (path, file) in deployed.connection_files() {
                 tree.add(path, file);
             }
         }
@@ -307,7 +309,7 @@ pub(super) fn write(
     volumes.extend(shared.into_iter().map(|name| (name, Node::empty_map())));
     let rest = Node::empty_map()
         .with_some("networks", more.get("networks").cloned())
-        .with_filled("volumes", map(volumes));
+        .with_non_empty("volumes", map(volumes));
     if !rest.is_empty() {
         rest.print(&mut text, 0);
     }
@@ -342,15 +344,15 @@ impl DeployedMember<'_> {
 
     /// The member as a compose service, with its symbols open and without the digest of its files.
     fn service(&self, network: Node) -> Template<Text> {
-        Template::yaml(&self.definition(network), 4, Text::open)
+        Template::yaml(&self.definition(network), 4, Text::decode_if_templated)
     }
 
     fn definition(&self, network: Node) -> Node {
         let workload = self.workload;
         let is_scheduled = matches!(workload.kind, Kind::Scheduled(_));
-        let command = workload.command.iter().map(|text| self.interpolated(text));
+        let command = workload.command.iter().map(|text| self.interpolate(text));
         let variables = workload.env.iter();
-        let variables = variables.map(|(name, text)| (name.to_string(), self.interpolated(text)));
+        let variables = variables.map(|(name, text)| (name.to_string(), self.interpolate(text)));
         let restart = match workload.kind {
             Kind::Service => "unless-stopped",
             Kind::Task { .. } => "on-failure",
@@ -365,14 +367,14 @@ impl DeployedMember<'_> {
             .with_some("build", self.build())
             .with_some("pull_policy", self.pull_policy())
             .with_some("user", workload.user.clone())
-            .with_filled(
+            .with_non_empty(
                 "group_add",
                 seq(container.groups.iter().map(u32::to_string)),
             )
-            .with_filled("entrypoint", self.entrypoint(&container.entrypoint))
-            .with_filled("command", seq(command))
-            .with_filled("environment", map(variables))
-            .with_filled("volumes", self.mounts());
+            .with_non_empty("entrypoint", self.entrypoint(&container.entrypoint))
+            .with_non_empty("command", seq(command))
+            .with_non_empty("environment", map(variables))
+            .with_non_empty("volumes", self.mounts());
         if let Node::Map(entries) = self.with_hostname(network) {
             for (key, value) in entries {
                 service = service.with(key, value);
@@ -381,21 +383,24 @@ impl DeployedMember<'_> {
         service
             .with_some("deploy", self.file_secrets())
             .with_some("healthcheck", self.healthcheck())
-            .with_filled("depends_on", self.depends_on())
+            .with_non_empty("depends_on", self.depends_on())
             .with("restart", restart)
             // `up` does not start a scheduled task.
             .with_some("scale", is_scheduled.then_some(0_u32))
             .with_some("init", init.then_some(true))
             .with_some("read_only", workload.read_only.then_some(true))
-            .with_filled("tmpfs", self.tmpfs())
+            .with_non_empty("tmpfs", self.tmpfs())
             .with("cap_drop", seq(["ALL"]))
-            .with_filled("cap_add", seq(container.capabilities.iter().copied()))
-            .with_filled("security_opt", seq(no_setuid))
+            .with_non_empty("cap_add", seq(container.capabilities.iter().copied()))
+            .with_non_empty("security_opt", seq(no_setuid))
             .with_some("pids_limit", container.pids_limit)
             .with_some("stop_signal", workload.stop.signal)
-            .with("stop_grace_period", seconds(workload.stop.grace))
-            .with("mem_limit", bytes(workload.resources.memory))
-            .with_some("shm_size", workload.resources.shared_memory.map(bytes))
+            .with("stop_grace_period", format_duration(workload.stop.grace))
+            .with("mem_limit", format_size(workload.resources.memory))
+            .with_some(
+                "shm_size",
+                workload.resources.shared_memory.map(format_size),
+            )
             .with("ulimits", map([("nofile", workload.resources.open_files)]))
             .with("logging", self.logging())
             .with("labels", self.labels())
@@ -407,13 +412,13 @@ impl DeployedMember<'_> {
         let secrets = &self.workload.file_secrets;
         let labels = secrets
             .iter()
-            .map(|(name, text)| (name.to_string(), self.interpolated(text)));
+            .map(|(name, text)| (name.to_string(), self.interpolate(text)));
         (!secrets.is_empty()).then(|| map([("labels", map(labels))]))
     }
 
     /// Writes the member's files, in the folder of its compose file. Returns a digest of those that it reads only when it
     /// starts, if it has any. Files that it can reload are left out of the digest.
-    fn files(&self, tree: &mut FileTree) -> Option<String> {
+    fn write_files(&self, tree: &mut FileTree) -> Option<String> {
         let mut at_start = String::new();
         let reader = self.member.name.as_str();
         let programs = self.programs();
@@ -422,7 +427,7 @@ impl DeployedMember<'_> {
             for file in dir.files.iter().chain(&entrypoint) {
                 let path = format!("{}/{}", config_path(reader, &dir.mount), file.name);
                 let shared = programs.and_then(|programs| programs.path(dir, file));
-                let fill = |symbol: &Symbol| (self.fill)(self.member, symbol);
+                let fill = |symbol: &Symbol| (self.fill_symbol)(self.member, symbol);
                 let text = render_file(&self.plan.cluster, &file.body, fill);
                 let cost = self.delivery.cost(&file.cost);
                 if cost >= Cost::Restart {
@@ -432,10 +437,10 @@ impl DeployedMember<'_> {
                 let keys = keys
                     .filter(|key| key.file == file.name)
                     .map(|key| (key.key.clone(), self.delivery.cost(&key.cost)));
-                let mut file = File::text(text).read_by(reader, cost);
+                let mut file = File::text(text).with_reader(reader, cost);
                 file.impact.keys = keys.collect();
                 match shared {
-                    Some(path) => tree.share(path, file),
+                    Some(path) => tree.add_shared(path, file),
                     None => tree.add(path, file),
                 }
             }
@@ -449,21 +454,21 @@ impl DeployedMember<'_> {
 
     /// The file from which the image is built, if no registry has it.
     fn dockerfile(&self) -> Option<(String, File)> {
-        let build = self.workload.to_build()?;
+        let build = self.workload.required_build()?;
         let text = format!("# {}\n{}", header(&self.plan.cluster), build.dockerfile);
-        let file = File::text(text).read_by(self.member.name.as_str(), Cost::Recreate);
+        let file = File::text(text).with_reader(self.member.name.as_str(), Cost::Recreate);
         Some((format!("{}/Dockerfile", self.build_path()), file))
     }
 
     /// Text for a compose file: `$` is doubled, secrets are variables that must be set. Other symbols stay open.
-    fn interpolated(&self, text: &Text) -> String {
+    fn interpolate(&self, text: &Text) -> String {
         text.resolve_with(
             |literal| literal.replace('$', "$$"),
             |symbol| match symbol.subject() {
                 SymbolSubject::Secret(secret, spelling) => format!(
                     "${{{}:?run {}}}",
                     spelling.variable(secret),
-                    self.creates_secrets()
+                    self.create_secrets_command()
                 ),
                 SymbolSubject::Current | SymbolSubject::Named(..) => symbol.token(),
             },
@@ -471,16 +476,16 @@ impl DeployedMember<'_> {
     }
 
     /// The command that Compose names if a secret is missing.
-    fn creates_secrets(&self) -> String {
+    fn create_secrets_command(&self) -> String {
         match self.delivery {
             Delivery::InPlace => format!("cargo xtask secrets {}", self.plan.folder),
-            Delivery::Replaced => local_secrets(&self.plan.folder),
+            Delivery::Replaced => local_secrets_command(&self.plan.folder),
         }
     }
 
-    /// Text with the symbols that [`DeployedMember::interpolated`] left open.
-    fn filled(&self, text: &Text) -> String {
-        text.resolve(|symbol| (self.fill)(self.member, symbol).replace('$', "$$"))
+    /// Text with the symbols that [`DeployedMember::interpolate`] left open.
+    fn fill_open_symbols(&self, text: &Text) -> String {
+        text.resolve(|symbol| (self.fill_symbol)(self.member, symbol).replace('$', "$$"))
     }
 
     fn mounts(&self) -> Node {
@@ -497,12 +502,13 @@ impl DeployedMember<'_> {
             }
         });
         let volumes = workload.volumes_of(self.member).iter();
-        let volumes = volumes.map(|volume| format!("{}:{}", volume.of(&name), volume.mount));
+        let volumes =
+            volumes.map(|volume| format!("{}:{}", volume.name_for_member(&name), volume.mount));
         let shared = workload.shared_volumes_of(self.member).into_iter();
         let shared = shared.filter_map(|shared| {
             let name = self.plan.shared_volume(self.member, shared)?;
-            let only_reads = container.read_only_shares.contains(&shared.mount);
-            let access = match only_reads {
+            let is_read_only = container.read_only_shares.contains(&shared.mount);
+            let access = match is_read_only {
                 true => ":ro",
                 // Containers that are created together would race to fill the new volume from their image.
                 false if shared.group == workload.name => ":nocopy",
@@ -510,16 +516,16 @@ impl DeployedMember<'_> {
             };
             Some(format!("{name}:{}{access}", shared.mount))
         });
-        let access = self.delivery.access();
+        let access = self.delivery.mount_mode();
         let host = workload.host_paths.iter();
         let host = host.map(|host| format!("{}:{}:{access}", host.path, host.mount));
-        let provided = workload.provided.iter();
+        let provided = workload.provided_files.iter();
         let provided = provided.map(|own| (own.name.to_string(), own.mount.as_str()));
         let tls = workload.tls.iter();
         let tls = tls.map(|_| (format!("{}/{name}", Tls::FOLDER), Tls::MOUNT));
-        let only_reads = workload.internal.issuer.is_none();
+        let is_read_only = workload.internal.issuer.is_none();
         let provided = provided.chain(tls).map(|(folder, mount)| {
-            settings::bind(format!("./provided/{folder}"), mount, only_reads)
+            settings::bind_mount(format!("./provided/{folder}"), mount, is_read_only)
         });
         let short = config
             .chain(volumes)
@@ -527,19 +533,22 @@ impl DeployedMember<'_> {
             .chain(host)
             .chain(container.disk_scratch.iter().map(ToString::to_string))
             .map(Node::str);
-        seq(short.chain(provided).chain(self.binds()))
+        seq(short.chain(provided).chain(self.bind_mounts()))
     }
 
     fn healthcheck(&self) -> Option<Node> {
         let health = self.workload.health.as_ref()?;
-        let command = health.command.iter().map(|text| self.interpolated(text));
+        let command = health.command.iter().map(|text| self.interpolate(text));
         let command = std::iter::once("CMD".to_owned()).chain(command);
         Some(
             map([("test", seq(command))])
-                .with("interval", seconds(health.interval.max(MIN_INTERVAL)))
-                .with("timeout", seconds(health.timeout))
+                .with(
+                    "interval",
+                    format_duration(health.interval.max(MIN_INTERVAL)),
+                )
+                .with("timeout", format_duration(health.timeout))
                 .with("retries", health.retries)
-                .with("start_period", seconds(health.start_period)),
+                .with("start_period", format_duration(health.start_period)),
         )
     }
 
@@ -561,12 +570,16 @@ impl DeployedMember<'_> {
     fn labels(&self) -> Node {
         let identity = self.plan.identity();
         let component = self.workload.component.as_str();
-        let serves = self.workload.tls.iter().find_map(|tls| tls.serves.as_ref());
+        let serves = self
+            .workload
+            .tls
+            .iter()
+            .find_map(|tls| tls.server_certificate.as_ref());
         // A rollout reads from it where its steps begin.
         let state = serves.map(|_| self.plan.encryption(&self.workload.component).as_str());
         // A certificate has the names of balancers, and only a new container is sure to read another one.
         let fronts = serves.filter(|_| self.delivery == Delivery::Replaced);
-        let fronts = fronts.iter().flat_map(|serves| &serves.fronts);
+        let fronts = fronts.iter().flat_map(|serves| &serves.passthrough_proxies);
         let fronts = fronts.filter_map(|front| self.plan.workload(front));
         let fronts = fronts.flat_map(|front| &front.members);
         let fronts: Vec<&str> = fronts.map(|member| member.name.as_str()).collect();
@@ -590,7 +603,7 @@ impl DeployedMember<'_> {
 }
 
 /// The command that creates the secrets of `local`, from the root of the repository.
-pub(super) fn local_secrets(cluster: &Name) -> String {
+pub(super) fn local_secrets_command(cluster: &Name) -> String {
     format!("sh generated/{cluster}/local/secrets.sh")
 }
 
@@ -600,6 +613,6 @@ fn config_path(member: &str, mount: &AbsPath) -> String {
 }
 
 /// A size as compose reads it.
-fn bytes(size: Size) -> String {
-    sized(size, ["g", "m", "k", "b"])
+fn format_size(size: Size) -> String {
+    format_byte_size(size, ["g", "m", "k", "b"])
 }

@@ -11,9 +11,9 @@ use crate::targets::shell;
 use crate::template;
 
 /// What precedes the path of a directory of links, where its configuration is mounted.
-pub const LINKED_CONFIG: &str = "/mnt/config";
+pub const LINKED_CONFIG_PREFIX: &str = "/mnt/config";
 /// The same for its programs.
-const LINKED_LIB: &str = "/mnt/lib";
+const LINKED_LIB_PREFIX: &str = "/mnt/lib";
 /// The script that makes the links. The script of the hosts reads it too.
 const ENTRYPOINT: &str = "entrypoint.sh";
 
@@ -31,7 +31,7 @@ impl DeployedMember<'_> {
         self.workload.build.as_ref()?;
         Some(Programs {
             is_program: self.workload.internal.is_program?,
-            uid: self.workload.unprivileged?.0,
+            uid: self.workload.unprivileged_user?.0,
         })
     }
 }
@@ -47,8 +47,8 @@ impl Programs {
     pub(super) fn script(self, dir: &ConfigDir) -> ConfigFile {
         let files = dir.files.iter().map(|file| {
             let root = match (self.is_program)(&file.name) {
-                true => LINKED_LIB,
-                false => LINKED_CONFIG,
+                true => LINKED_LIB_PREFIX,
+                false => LINKED_CONFIG_PREFIX,
             };
             shell::line([format!("{root}{}/{}", dir.mount, file.name)])
         });
@@ -68,14 +68,14 @@ impl Programs {
 /// The mounts for a directory whose configuration is in the folder `config`.
 pub(super) fn mounts(dir: &ConfigDir, config: &str) -> Vec<String> {
     vec![
-        format!("./{config}:{LINKED_CONFIG}{}:ro", dir.mount),
-        format!("./{}:{LINKED_LIB}{}:ro", folder(dir), dir.mount),
+        format!("./{config}:{LINKED_CONFIG_PREFIX}{}:ro", dir.mount),
+        format!("./{}:{LINKED_LIB_PREFIX}{}:ro", folder(dir), dir.mount),
     ]
 }
 
 /// The words that fill a directory, and then run the words after them.
 pub(super) fn entrypoint(dir: &ConfigDir) -> [String; 2] {
-    let script = format!("{LINKED_CONFIG}{}/{ENTRYPOINT}", dir.mount);
+    let script = format!("{LINKED_CONFIG_PREFIX}{}/{ENTRYPOINT}", dir.mount);
     ["sh".to_owned(), script]
 }
 

@@ -40,11 +40,11 @@ pub enum ServiceKind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ComposeMount<'a> {
     /// The name of a volume, or a folder, relative to the file or absolute.
-    pub from: &'a str,
+    pub source: &'a str,
     /// The path in the container.
-    pub to: &'a str,
+    pub target: &'a str,
     /// Whether the operator provides the files in it.
-    pub provided: bool,
+    pub is_operator_provided: bool,
 }
 
 /// Whether a file is a compose file, by its name.
@@ -56,7 +56,7 @@ pub fn is_compose_file(path: &str) -> bool {
 /// Where the services of a generated file keep their data.
 pub(crate) fn read_storage(path: &str, text: &str) -> Result<PersistentVolumes, String> {
     match is_compose_file(path) {
-        true => Ok(ComposeFile::read(text)?.storage()),
+        true => Ok(ComposeFile::parse(text)?.storage()),
         false => Ok(PersistentVolumes::default()),
     }
 }
@@ -66,12 +66,12 @@ impl ComposeFile {
     ///
     /// # Errors
     /// The reason why it is not YAML.
-    pub fn read(text: &str) -> Result<Self, String> {
-        yaml::value(text).map(Self::of)
+    pub fn parse(text: &str) -> Result<Self, String> {
+        yaml::value(text).map(Self::from_config_json)
     }
 
     /// Reads the output of `docker compose config --format json`.
-    pub fn of(mut file: Value) -> Self {
+    pub fn from_config_json(mut file: Value) -> Self {
         let mut entries = |key: &str| match file[key].take() {
             Value::Object(entries) => entries.into_iter().collect(),
             Value::Null
@@ -85,7 +85,7 @@ impl ComposeFile {
         Self {
             services: services
                 .into_iter()
-                .filter(|(name, _)| !Helper::is_one(name))
+                .filter(|(name, _)| !Helper::is_helper_service(name))
                 .map(|(name, service)| (name, ComposeService(service)))
                 .collect(),
             networks: entries("networks"),
@@ -95,7 +95,7 @@ impl ComposeFile {
     }
 
     /// The services that `up` starts: all except scheduled tasks.
-    pub fn started(&self) -> impl Iterator<Item = (&String, &ComposeService)> {
+    pub fn started_services(&self) -> impl Iterator<Item = (&String, &ComposeService)> {
         let all = self.services.iter();
         all.filter(|(_, service)| service.0["scale"] != 0)
     }
@@ -104,7 +104,7 @@ impl ComposeFile {
         let mut stored = PersistentVolumes::default();
         if let Some(name) = &self.name {
             let stop = format!("docker compose --project-name {name} down");
-            stored.spaces.insert(format!("project {name}"), stop);
+            stored.namespaces.insert(format!("project {name}"), stop);
         }
         for volume in &self.volumes {
             stored.volumes.entry(volume.clone()).or_default();
@@ -112,8 +112,8 @@ impl ComposeFile {
         for (name, service) in &self.services {
             stored.members.insert(name.clone());
             let mounts = service.mounts().into_iter();
-            for mount in mounts.filter(|mount| self.volumes.contains(mount.from)) {
-                let users = stored.volumes.entry(mount.from.to_owned()).or_default();
+            for mount in mounts.filter(|mount| self.volumes.contains(mount.source)) {
+                let users = stored.volumes.entry(mount.source.to_owned()).or_default();
                 users.insert(name.clone());
             }
         }
@@ -165,7 +165,7 @@ impl ComposeService {
     }
 
     /// Whether the file says how to check its health.
-    pub fn is_checked(&self) -> bool {
+    pub fn has_healthcheck(&self) -> bool {
         !self.0["healthcheck"].is_null()
     }
 
@@ -195,25 +195,27 @@ impl ComposeService {
             Some(short) => {
                 let mut parts = short.split(':');
                 Some(ComposeMount {
-                    from: parts.next()?,
-                    to: parts.next()?,
-                    provided: false,
+                    source: parts.next()?,
+                    target: parts.next()?,
+                    is_operator_provided: false,
                 })
             }
             None => Some(ComposeMount {
-                from: mount["source"].as_str()?,
-                to: mount["target"].as_str()?,
-                provided: true,
+                source: mount["source"].as_str()?,
+                target: mount["target"].as_str()?,
+                is_operator_provided: true,
             }),
         })
         .collect()
     }
 
     /// The services that are started before it.
-    pub fn needs(&self) -> BTreeSet<&str> {
+    pub fn dependencies(&self) -> BTreeSet<&str> {
         let needs = self.0["depends_on"].as_object().into_iter().flatten();
         let names = needs.map(|(name, _)| name.as_str());
-        names.filter(|name| !Helper::is_one(name)).collect()
+        names
+            .filter(|name| !Helper::is_helper_service(name))
+            .collect()
     }
 
     /// The component that it belongs to.
@@ -232,7 +234,7 @@ impl ComposeService {
     }
 
     /// Whether it answers at an address of this machine: at a published port, or at an address of its own.
-    pub fn answers_at(&self, address: SocketAddr) -> bool {
+    pub fn listens_at(&self, address: SocketAddr) -> bool {
         let ports = self.0["ports"].as_array().into_iter().flatten();
         let mut published = ports.filter_map(|port| {
             let ip: IpAddr = port["host_ip"].as_str()?.parse().ok()?;
@@ -242,8 +244,10 @@ impl ComposeService {
             ))
         });
         let networks = self.0["networks"].as_object().into_iter().flatten();
-        let mut own = networks.filter_map(|(_, network)| network["ipv4_address"].as_str());
-        published.any(|known| known == address) || own.any(|ip| ip.parse() == Ok(address.ip()))
+        let mut fixed_addresses =
+            networks.filter_map(|(_, network)| network["ipv4_address"].as_str());
+        published.any(|known| known == address)
+            || fixed_addresses.any(|ip| ip.parse() == Ok(address.ip()))
     }
 
     /// The value of a label that the compiler sets. The description chooses the prefix of these labels.

@@ -8,13 +8,13 @@ use crate::targets::compose::DeployedMember;
 use crate::targets::shell::line;
 
 /// The script that fills secrets into files. A folder has it if one of its workloads has [`Workload::file_secrets`].
-pub const FILL_SECRETS: &str = "fill-secrets.sh";
+pub const FILL_SECRETS_SCRIPT: &str = "fill-secrets.sh";
 
 /// The folder that it writes. Docker names it if a file is missing, and so tells what to run.
-pub const FILLED: &str = "provided/made-by-fill-secrets.sh";
+pub const FILLED_SECRETS_DIR: &str = "provided/made-by-fill-secrets.sh";
 
 /// The script that compares images with the description. A folder has it if one of its workloads is an application.
-pub const CHECK_IMAGES: &str = "check-images.sh";
+pub const CHECK_IMAGES_SCRIPT: &str = "check-images.sh";
 
 /// The lines that the members of one folder add to its scripts.
 #[derive(Debug, Default)]
@@ -36,12 +36,12 @@ impl Scripts {
         self.secrets
             .extend(names.map(|name| line(["secret", name.as_str()]) + "\n"));
         for file in deployed.single_files() {
-            if let Some(filled) = &file.filled {
-                self.fills += &(line(["fill", &file.generated, filled]) + "\n");
+            if let Some(filled) = &file.filled_name {
+                self.fills += &(line(["fill", &file.generated_path, filled]) + "\n");
             }
         }
         self.checks += &format!("        ({})\n", deployed.member.name);
-        for check in checks(deployed) {
+        for check in image_checks(deployed) {
             self.checks += &format!("            {check}\n");
         }
         self.checks += "            ;;\n";
@@ -62,7 +62,7 @@ impl Scripts {
             );
             let secrets = String::from_iter(secrets);
             tree.add(
-                FILL_SECRETS,
+                FILL_SECRETS_SCRIPT,
                 script(format!("{functions}\n{secrets}{fills}finish\n")),
             );
         }
@@ -76,13 +76,13 @@ impl Scripts {
             let main = format!(
                 "for member; do\n    case $member in\n{checks}{other}\n    esac\ndone\n[ $status = 0 ] || echo 'they differ, as described above' >&2\nexit $status\n"
             );
-            tree.add(CHECK_IMAGES, script(format!("{functions}{main}")));
+            tree.add(CHECK_IMAGES_SCRIPT, script(format!("{functions}{main}")));
         }
     }
 }
 
 /// The calls of the functions of `check_images.sh` for a member.
-fn checks(deployed: &DeployedMember<'_>) -> Vec<String> {
+fn image_checks(deployed: &DeployedMember<'_>) -> Vec<String> {
     let DeployedMember {
         plan,
         workload,
@@ -121,12 +121,12 @@ fn checks(deployed: &DeployedMember<'_>) -> Vec<String> {
                 .chain(container.groups.iter().map(u32::to_string)),
         ));
     }
-    for (volume, path, whose) in volumes {
+    for (volume, path, owner) in volumes {
         lines.push(line([
             "volume",
             &format!("{project}_{volume}"),
             path.as_str(),
-            whose,
+            owner,
         ]));
     }
     lines.extend(

@@ -3,7 +3,9 @@
 use crate::file_tree::digest;
 use crate::literal::AbsPath;
 use crate::plan::{Container, Symbol, Text};
-use crate::targets::compose::{DeployedMember, FILLED, bytes, config_path, programs};
+use crate::targets::compose::{
+    DeployedMember, FILLED_SECRETS_DIR, config_path, format_size, programs,
+};
 use crate::targets::file_content::render_file;
 use crate::targets::migration::words_digest;
 use crate::yaml::{Node, map, seq};
@@ -12,10 +14,10 @@ use crate::yaml::{Node, map, seq};
 pub(super) struct SingleFile<'a> {
     path: &'a AbsPath,
     /// Its path in the folder of the compose file.
-    pub(super) generated: String,
-    /// Its name in [`FILLED`], if it has secrets. The name has the digest of the template, so that no container starts with a file
+    pub(super) generated_path: String,
+    /// Its name in [`FILLED_SECRETS_DIR`], if it has secrets. The name has the digest of the template, so that no container starts with a file
     /// that was filled from an older one.
-    pub(super) filled: Option<String>,
+    pub(super) filled_name: Option<String>,
 }
 
 impl<'a> DeployedMember<'a> {
@@ -32,7 +34,7 @@ impl<'a> DeployedMember<'a> {
     pub(super) fn entrypoint(&self, args: &[Text]) -> Node {
         let own: Vec<String> = match args {
             [] => Vec::from_iter(self.workload.program.map(str::to_owned)),
-            args => args.iter().map(|word| self.interpolated(word)).collect(),
+            args => args.iter().map(|word| self.interpolate(word)).collect(),
         };
         let dirs = self.workload.config_of(self.member);
         let linked = dirs.filter(|_| self.programs().is_some());
@@ -54,7 +56,7 @@ impl<'a> DeployedMember<'a> {
         let plain = workload.scratch.iter().map(|path| (path, ""));
         let programs = workload.scratch_programs.iter().map(|path| (path, "exec,"));
         let scratch = plain.chain(programs).map(|(path, exec)| {
-            let size = bytes(container.scratch_size(workload, path));
+            let size = format_size(container.scratch_size(workload, path));
             format!("{path}:{exec}size={size}{access}")
         });
         let dirs = workload.config_of(self.member);
@@ -71,10 +73,10 @@ impl<'a> DeployedMember<'a> {
             .flat_map(|dir| self.container().files_in(dir));
         files.map(move |(mount, file)| SingleFile {
             path: &mount.path,
-            generated: format!("{}/{}", config_path(member, &mount.directory), file.name),
-            filled: mount.has_secrets.then(|| {
+            generated_path: format!("{}/{}", config_path(member, &mount.directory), file.name),
+            filled_name: mount.has_secrets.then(|| {
                 let text = render_file(&self.plan.cluster, &file.body, |symbol| {
-                    (self.fill)(self.member, symbol)
+                    (self.fill_symbol)(self.member, symbol)
                 });
                 format!("{member}.{:.12}.{:.64}", digest(text.as_bytes()), file.name)
             }),
@@ -82,16 +84,17 @@ impl<'a> DeployedMember<'a> {
     }
 
     /// The mounts of single files, and of paths of the host.
-    pub(super) fn binds(&self) -> impl Iterator<Item = Node> {
+    pub(super) fn bind_mounts(&self) -> impl Iterator<Item = Node> {
         let files = self.single_files().map(|file| {
-            let source = file
-                .filled
-                .map_or(file.generated, |name| format!("{FILLED}/{name}"));
-            bind(format!("./{source}"), file.path.as_str(), true)
+            let source = file.filled_name.map_or(file.generated_path, |name| {
+                format!("{FILLED_SECRETS_DIR}/{name}")
+            });
+            bind_mount(format!("./{source}"), file.path.as_str(), true)
         });
         let of_host = self.container().host_mounts.iter();
         files.chain(
-            of_host.map(|own| bind(own.source.to_string(), own.path.as_str(), !own.is_writable)),
+            of_host
+                .map(|own| bind_mount(own.source.to_string(), own.path.as_str(), !own.is_writable)),
         )
     }
 
@@ -105,7 +108,7 @@ impl<'a> DeployedMember<'a> {
         if entries.iter().any(|(key, _)| key == "network_mode") {
             let own = Node::str(format!(
                 "{name}:{}",
-                (self.fill)(self.member, &Symbol::OwnIp)
+                (self.fill_symbol)(self.member, &Symbol::OwnIp)
             ));
             match entries.iter_mut().find(|(key, _)| key == "extra_hosts") {
                 Some((_, Node::Seq(names))) if !names.contains(&own) => names.push(own),
@@ -118,7 +121,7 @@ impl<'a> DeployedMember<'a> {
 }
 
 /// A mount without which the member must not start: Docker would create an empty folder, owned by root, in its place.
-pub(super) fn bind(source: String, target: &str, read_only: bool) -> Node {
+pub(super) fn bind_mount(source: String, target: &str, read_only: bool) -> Node {
     map([("type", "bind")])
         .with("source", source)
         .with("target", target)

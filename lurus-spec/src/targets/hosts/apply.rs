@@ -33,14 +33,14 @@ pub(super) struct Scripts<'p> {
     /// The components that change after the migrations.
     services: BTreeSet<&'p Name>,
     /// The services with a setup, and what they need.
-    before_edges: BTreeSet<Name>,
-    fixed: Vec<String>,
+    pre_edge_services: BTreeSet<Name>,
+    cluster_wide_lines: Vec<String>,
     /// The calls of `gate`.
     gates: BTreeMap<&'p HostName, Vec<String>>,
     /// The hosts with the gates that a component has to pass before a member stops.
-    checked_on: BTreeMap<&'p Name, BTreeSet<&'p HostName>>,
+    gate_hosts: BTreeMap<&'p Name, BTreeSet<&'p HostName>>,
     /// The variables of secrets whose new values need only a restart.
-    renewable: String,
+    renewable_secrets: String,
 }
 
 impl<'p> Scripts<'p> {
@@ -48,31 +48,36 @@ impl<'p> Scripts<'p> {
         let mut scripts = Self {
             plan,
             index,
-            services: services(plan),
-            before_edges: before_edges(plan),
-            fixed: cluster_wide::lines(plan),
+            services: post_migration_components(plan),
+            pre_edge_services: pre_edge_services(plan),
+            cluster_wide_lines: cluster_wide::lines(plan),
             gates: BTreeMap::new(),
-            checked_on: BTreeMap::new(),
-            renewable: renewable(plan),
+            gate_hosts: BTreeMap::new(),
+            renewable_secrets: renewable_secrets(plan),
         };
         scripts.add_gates();
         scripts
     }
 
     /// The script of a host with these files. Nothing that runs reads it.
-    pub(super) fn of(&self, host: &HostName, machine: &Machine<'_>, files: &FileTree) -> File {
+    pub(super) fn script_for(
+        &self,
+        host: &HostName,
+        machine: &Machine<'_>,
+        files: &FileTree,
+    ) -> File {
         let parts: [&str; 13] = [
             &format!("#!/bin/sh\n# {}\n", header(&self.plan.cluster)),
             include_str!("apply/head.sh"),
             &self.variables(host),
-            &function("members", &self.members(machine, files)),
-            &function("migrations", &self.migrations(host)),
-            &function("gates", self.gates.get(host).map_or(&[], Vec::as_slice)),
-            &function("holds", &Hold::ALL.map(hold_refusal)),
-            &function("fixed_values", &self.fixed),
-            state::HASHES,
+            &shell_function("members", &self.members(machine, files)),
+            &shell_function("migrations", &self.migrations(host)),
+            &shell_function("gates", self.gates.get(host).map_or(&[], Vec::as_slice)),
+            &shell_function("holds", &Hold::ALL.map(hold_refusal)),
+            &shell_function("fixed_values", &self.cluster_wide_lines),
+            state::HASH_FUNCTIONS,
             "\n",
-            state::HEALTH,
+            state::HEALTH_FUNCTIONS,
             FUNCTIONS,
             "\nmain \"$@\"\n",
         ];
@@ -92,7 +97,7 @@ impl<'p> Scripts<'p> {
             ("host", name.to_string()),
             ("addresses", shell::line(addresses)),
             ("open_ports", shell::line(ports)),
-            ("renewable", self.renewable.clone()),
+            ("renewable", self.renewable_secrets.clone()),
             ("home", Hosts::folder(plan)),
             ("state", Hosts::state_folder(plan)),
         ];
@@ -118,7 +123,7 @@ impl<'p> Scripts<'p> {
                 migrate.chain(diagnoses.iter().map(String::as_str)),
             ));
             let is_due = shell::line(["is_due", &script, instance.name.as_str(), first_host]);
-            lines.extend(conditional(&is_due, &commands));
+            lines.extend(shell_conditional(&is_due, &commands));
         }
         lines
     }
@@ -175,13 +180,13 @@ impl<'p> Scripts<'p> {
                 else {
                     continue;
                 };
-                let commands = step.actions.iter().map(|(name, act)| {
+                let commands = step.actions.iter().map(|(name, action)| {
                     let member = index
                         .find_member(name)
                         .filter(|one| one.host == first.host)?;
-                    if let MemberAction::Run(args) = act {
+                    if let MemberAction::Run(args) = action {
                         Some(self.run(member, args))
-                    } else if let MemberAction::OnHost(args) = act {
+                    } else if let MemberAction::OnHost(args) = action {
                         Some(shell::line(args))
                     } else {
                         None
@@ -190,8 +195,8 @@ impl<'p> Scripts<'p> {
                 let Some(commands) = commands.collect::<Option<Vec<_>>>() else {
                     continue;
                 };
-                let when = if is_needed && !step.gate.only_settled {
-                    let hosts = self.checked_on.entry(component).or_default();
+                let when = if is_needed && !step.gate.only_after_rollout {
+                    let hosts = self.gate_hosts.entry(component).or_default();
                     hosts.insert(&first.host);
                     "check"
                 } else {
@@ -212,7 +217,7 @@ impl<'p> Scripts<'p> {
     }
 
     fn query(&self, member: &Member, args: &[Text]) -> String {
-        probes::inside(self.plan, self.index, member, args)
+        probes::exec_in_member(self.plan, self.index, member, args)
     }
 
     fn run(&self, member: &Member, args: &[String]) -> String {
@@ -228,7 +233,7 @@ fn is_store(workload: &Workload) -> bool {
 }
 
 /// The applications, the monitoring and whatever needs those, unless a migration needs it.
-fn services(plan: &Plan) -> BTreeSet<&Name> {
+fn post_migration_components(plan: &Plan) -> BTreeSet<&Name> {
     let applications = plan
         .workloads
         .iter()
@@ -242,9 +247,12 @@ fn services(plan: &Plan) -> BTreeSet<&Name> {
     let migrating = Vec::from_iter(plan.migrations().map(|(service, _)| service));
     let needed = migrating
         .iter()
-        .flat_map(|item| plan.before_migration(item));
+        .flat_map(|item| plan.migration_prerequisites(item));
     for needed in BTreeMap::from_iter(needed.map(|item| (&item.name, item))).into_values() {
-        if !migrating.iter().any(|item| needed.awaits(item)) {
+        if !migrating
+            .iter()
+            .any(|item| needed.awaits_migration_of(item))
+        {
             late.remove(&needed.component);
         }
     }
@@ -252,9 +260,11 @@ fn services(plan: &Plan) -> BTreeSet<&Name> {
 }
 
 /// A third party has issued them, and no data depends on them.
-fn renewable(plan: &Plan) -> String {
+fn renewable_secrets(plan: &Plan) -> String {
     let secrets = plan.secrets.iter().filter(|secret| {
-        secret.given.is_some() && !secret.in_data && !plan.rotations.contains_key(&secret.name)
+        secret.given.is_some()
+            && !secret.is_stored_in_data
+            && !plan.rotations.contains_key(&secret.name)
     });
     let names = BTreeSet::from_iter(secrets.map(|secret| &secret.name));
     let read = plan.workloads.iter().flat_map(Workload::secrets);
@@ -264,11 +274,11 @@ fn renewable(plan: &Plan) -> String {
     shell::line(BTreeSet::from_iter(variables))
 }
 
-fn before_edges(plan: &Plan) -> BTreeSet<Name> {
+fn pre_edge_services(plan: &Plan) -> BTreeSet<Name> {
     let mut early = BTreeSet::new();
     for own in &plan.workloads {
         if !own.container.setup.is_empty() {
-            early.extend(plan.needs_of(&own.component));
+            early.extend(plan.dependencies_of(&own.component));
             early.insert(own.component.clone());
         }
     }
@@ -281,16 +291,16 @@ fn hold_refusal(hold: Hold) -> String {
     shell::line(["held", &hold.pattern(), what, advice])
 }
 
-fn function(name: &str, commands: &[String]) -> String {
-    block(format!("{name}() {{"), commands, "}").join("\n") + "\n\n"
+fn shell_function(name: &str, commands: &[String]) -> String {
+    shell_block(format!("{name}() {{"), commands, "}").join("\n") + "\n\n"
 }
 
-fn conditional(condition: &str, commands: &[String]) -> Vec<String> {
-    block(format!("if {condition}; then"), commands, "fi")
+fn shell_conditional(condition: &str, commands: &[String]) -> Vec<String> {
+    shell_block(format!("if {condition}; then"), commands, "fi")
 }
 
 /// The lines of a compound command. A short one takes a single line.
-fn block(head: String, commands: &[String], end: &str) -> Vec<String> {
+fn shell_block(head: String, commands: &[String], end: &str) -> Vec<String> {
     match commands {
         [] => vec![format!("{head} :; {end}")],
         [only] => vec![format!("{head} {only}; {end}")],

@@ -15,9 +15,9 @@ use crate::yaml::{map, seq};
 /// The packages of the distribution that every host needs.
 pub(super) const PACKAGES: [&str; 3] = ["chrony", "curl", "nftables"];
 /// The path of Docker's settings, below the root.
-const DOCKER_SETTINGS: &str = "etc/docker/daemon.json";
+const DOCKER_SETTINGS_PATH: &str = "etc/docker/daemon.json";
 /// How many seconds Docker waits at boot for the clock to be set.
-const CLOCK_WAIT: u32 = 15;
+const CLOCK_WAIT_SECONDS: u32 = 15;
 /// The units that start at boot, in the order in which they are reloaded. The packet filter is last, so that what it lets in
 /// already runs.
 pub(super) const UNITS: [&str; 2] = ["chrony", "nftables"];
@@ -26,7 +26,7 @@ const LOG_FILES: &str = "5";
 const LOG_SIZE: &str = "50m";
 
 /// Networks that engines may use for their bridges. The first is the engine's own default.
-const POOLS: [Cidr; 4] = [
+const ADDRESS_POOLS: [Cidr; 4] = [
     Cidr::containing(Ip::new(172, 17, 0, 0), 16),
     Cidr::containing(Ip::new(172, 28, 0, 0), 14),
     Cidr::containing(Ip::new(192, 168, 0, 0), 16),
@@ -34,7 +34,7 @@ const POOLS: [Cidr; 4] = [
 ];
 
 /// The kernel's settings that every host has.
-pub(super) fn kernel() -> [KernelSetting; 4] {
+pub(super) fn base_sysctls() -> [KernelSetting; 4] {
     [
         (
             "net.core.somaxconn",
@@ -65,7 +65,7 @@ pub(super) fn kernel() -> [KernelSetting; 4] {
 }
 
 /// A network for the engines that overlaps no network in the plan; `None` if all are taken.
-pub(super) fn pool(plan: &Plan) -> Option<Cidr> {
+pub(super) fn address_pool(plan: &Plan) -> Option<Cidr> {
     let networks = plan.inventory.networks().iter().flat_map(Network::ranges);
     let openings = plan.ingress.iter();
     let outside = openings.filter_map(|opening| match &opening.from {
@@ -78,13 +78,13 @@ pub(super) fn pool(plan: &Plan) -> Option<Cidr> {
         .chain(operators)
         .filter(|network| network.prefix() > 0);
     let taken: Vec<Cidr> = networks.chain(callers).collect();
-    POOLS
+    ADDRESS_POOLS
         .into_iter()
         .find(|pool| !taken.iter().any(|network| network.overlaps(pool)))
 }
 
 /// The hosts that carry members.
-pub(super) fn used(plan: &Plan) -> BTreeSet<&HostName> {
+pub(super) fn used_hosts(plan: &Plan) -> BTreeSet<&HostName> {
     let workloads = plan.workloads.iter();
     let members = workloads.flat_map(|workload| &workload.members);
     let services = plan.host_services.iter().map(|service| &service.member);
@@ -95,10 +95,10 @@ pub(super) fn used(plan: &Plan) -> BTreeSet<&HostName> {
 pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
     let project = plan.identity().project();
     let file =
-        |path, reader: &str, text: String, cost| (path, File::text(text).read_by(reader, cost));
+        |path, reader: &str, text: String, cost| (path, File::text(text).with_reader(reader, cost));
     [
         file(
-            DOCKER_SETTINGS.to_owned(),
+            DOCKER_SETTINGS_PATH.to_owned(),
             "the host's Docker daemon",
             daemon_json(plan),
             Cost::Procedure(Words::new(
@@ -109,7 +109,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
         file(
             format!("etc/systemd/system/docker.service.d/60-{project}.conf"),
             "the host's Docker daemon",
-            unit(plan),
+            docker_unit(plan),
             Cost::Procedure(Words::new(
                 "copy it to the host and run `systemctl daemon-reload`; it applies from the next start of Docker on",
                 "复制到主机并运行 `systemctl daemon-reload`：从 Docker 下一次启动起生效",
@@ -126,7 +126,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
 
 /// The settings of the engine. JSON has no comments, and the engine refuses keys that it does not know, so there is no header.
 pub(super) fn daemon_json(plan: &Plan) -> String {
-    let pool = pool(plan).expect("a checked plan leaves a network to the engines");
+    let pool = address_pool(plan).expect("a checked plan leaves a network to the engines");
     let logs = map([("max-size", LOG_SIZE), ("max-file", LOG_FILES)]);
     let pool = map([("base", pool.to_string())]).with("size", 24_u32);
     map([("log-driver", "json-file")])
@@ -139,7 +139,7 @@ pub(super) fn daemon_json(plan: &Plan) -> String {
 }
 
 /// When the engine starts, and how many files it may have open.
-fn unit(plan: &Plan) -> String {
+fn docker_unit(plan: &Plan) -> String {
     format!(
         "# {}\n\
          [Unit]\n\
@@ -150,7 +150,7 @@ fn unit(plan: &Plan) -> String {
          \n\
          [Service]\n\
          # Leases and certificates need the right time, but a host without a time server still has to boot.\n\
-         ExecStartPre=-/bin/sh -c \"chronyc waitsync {CLOCK_WAIT} 0.1 0 1 > /dev/null || echo No time server answered within {CLOCK_WAIT} s: Docker starts with the clock as it is.\"\n\
+         ExecStartPre=-/bin/sh -c \"chronyc waitsync {CLOCK_WAIT_SECONDS} 0.1 0 1 > /dev/null || echo No time server answered within {CLOCK_WAIT_SECONDS} s: Docker starts with the clock as it is.\"\n\
          LimitNOFILE={MAX_OPEN_FILES}\n",
         header(&plan.cluster)
     )

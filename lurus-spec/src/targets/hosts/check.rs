@@ -17,11 +17,11 @@ and other callers. It is the first free one of 172.17.0.0/16, 172.28.0.0/14, 192
 
 Write smaller networks: those that operators really have, instead of all private addresses.",
     source: "dockerd, `default-address-pools`; a bridge's connected route is more specific than a default route",
-    check: Check::Planned(no_pool),
+    check: Check::Planned(check_address_pool),
 };
 
-fn no_pool(plan: &Plan, report: &mut Report) {
-    if baseline::pool(plan).is_some() {
+fn check_address_pool(plan: &Plan, report: &mut Report) {
+    if baseline::address_pool(plan).is_some() {
         return;
     }
     let note = "172.17.0.0/16, 172.28.0.0/14, 192.168.0.0/16 and 10.255.0.0/16 are all in use, in whole or in part";

@@ -56,10 +56,10 @@ pub(super) fn scripts<'p>(plan: &'p Plan, index: &Index<'p>) -> BTreeMap<&'p Hos
     if hosts.is_empty() {
         return BTreeMap::new();
     }
-    let common = common(plan);
+    let common = common_script(plan);
     let scripts = hosts.into_iter().map(|host| (host, common.clone()));
     let mut scripts: BTreeMap<&HostName, String> = scripts.collect();
-    for (component, comparisons) in &plan.comparisons {
+    for (component, comparisons) in &plan.drift_checks {
         if plan.drift_exporters.contains(component) {
             continue;
         }
@@ -72,7 +72,7 @@ pub(super) fn scripts<'p>(plan: &'p Plan, index: &Index<'p>) -> BTreeMap<&'p Hos
                 continue;
             };
             if let Some(script) = scripts.get_mut(host) {
-                *script += &query(plan, index, host, component, comparison);
+                *script += &drift_query(plan, index, host, component, comparison);
             }
         }
     }
@@ -80,7 +80,7 @@ pub(super) fn scripts<'p>(plan: &'p Plan, index: &Index<'p>) -> BTreeMap<&'p Hos
 }
 
 /// The part that is the same on every host.
-fn common(plan: &Plan) -> String {
+fn common_script(plan: &Plan) -> String {
     let [described, loaded] = state::packet_filters(plan);
     let script = Script {
         header: header(&plan.cluster),
@@ -88,31 +88,33 @@ fn common(plan: &Plan) -> String {
         left_alone: Hosts::unmanaged_list(plan),
         described,
         loaded,
-        containers: ObservedContainer::list(plan.identity()),
+        containers: ObservedContainer::list_command(plan.identity()),
         services: state::service_hashes(plan, plan.cluster.as_str()),
-        hashes: state::HASHES,
+        hashes: state::HASH_FUNCTIONS,
     };
     template::render(SCRIPT, TEMPLATE, &script)
 }
 
 /// The lines that ask the members of a component on a host, one after the other until one answers.
-fn query(
+fn drift_query(
     plan: &Plan,
     index: &Index<'_>,
     host: &HostName,
     component: &Name,
     comparison: &DriftCheck,
 ) -> String {
-    let act = MemberAction::Run(comparison.command.clone());
+    let action = MemberAction::Run(comparison.command.clone());
     let members = comparison.members.iter();
     let members = members.filter_map(|name| index.member(name));
-    let here = members.filter(|(_, member)| &member.host == host);
-    let asked =
-        here.filter_map(|(_, member)| command(plan, Sudo::No, "", member, &act, &Symbol::token));
+    let host_members = members.filter(|(_, member)| &member.host == host);
+    let query_lines = host_members
+        .filter_map(|(_, member)| command(plan, Sudo::No, "", member, &action, &Symbol::token));
     // Only the words of a member that could compare count.
-    let asked = asked.map(|line| format!("$(timeout 60 {line})"));
+    let query_lines = query_lines.map(|line| format!("$(timeout 60 {line})"));
     let silent = shell::line([format!("{} cannot be compared", comparison.what)]);
-    let answers = asked.chain([silent]).map(|answer| format!("said={answer}"));
+    let answers = query_lines
+        .chain([silent])
+        .map(|answer| format!("said={answer}"));
     let answers: Vec<String> = answers.collect();
     format!(
         "\n{}\nprintf '%s\\n' \"$said\" | sed -n '/./s/^/{component}: /p'\n",
@@ -125,7 +127,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 4] {
     let (unit, project) = (differences_unit(plan), plan.identity().project());
     let file = |path: String, text: String, cost: Cost| {
         let file = File::text(format!("# {}\n{text}", header(&plan.cluster)));
-        (path, file.read_by("the host itself", cost))
+        (path, file.with_reader("the host itself", cost))
     };
     let start = format!("systemctl enable {unit}.timer` and `systemctl restart {unit}.timer");
     let [service, timer] = task::unit_costs(&start);
@@ -186,7 +188,7 @@ fn metrics_script(plan: &Plan) -> String {
     let project = plan.identity().project();
     let folder = task_metrics_dir(plan.identity());
     let (find, series) = (task::find_files(plan), DriftCheck::SERIES);
-    let (chain, expiry) = (Content::CHAIN, Content::EXPIRY);
+    let (chain, expiry) = (Content::CHAIN, Content::EXPIRY_SERIES);
     template::render(
         "tell-differences.sh",
         include_str!("tell-differences.sh.hbs"),

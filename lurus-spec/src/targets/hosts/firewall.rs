@@ -17,9 +17,9 @@ use crate::targets::nftables::{AcceptRule, BridgeNetwork, Callers, Ruleset, Sour
 #[derive(Debug)]
 pub(super) struct Firewall<'a> {
     plan: &'a Plan,
-    admitted: BTreeMap<(&'a Name, &'a PortName), Sources>,
+    allowed_callers: BTreeMap<(&'a Name, &'a PortName), Sources>,
     /// The ports of each group that are open at the public addresses of its hosts.
-    public: BTreeMap<&'a Name, BTreeSet<&'a PortName>>,
+    public_ports: BTreeMap<&'a Name, BTreeSet<&'a PortName>>,
     time_servers: &'a TimeServers<'a>,
     /// The interface of the network inside each host.
     interface: String,
@@ -28,9 +28,9 @@ pub(super) struct Firewall<'a> {
 /// Admitted traffic: its target address, its transport and its sources.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct TrafficClass<'a> {
-    to: Ip,
-    datagrams: bool,
-    from: &'a Sources,
+    destination: Ip,
+    is_udp: bool,
+    sources: &'a Sources,
 }
 
 impl<'a> Firewall<'a> {
@@ -44,7 +44,7 @@ impl<'a> Firewall<'a> {
         let mut admit = |group, port, callers: Callers| {
             let known = admitted.remove(&(group, port));
             let all = match known {
-                Some(known) => known.and(callers),
+                Some(known) => known.union(callers),
                 None => callers,
             };
             admitted.insert((group, port), all);
@@ -85,10 +85,10 @@ impl<'a> Firewall<'a> {
         let public = public.map(|workload| (&workload.name, plan.public_ports(workload)));
         Self {
             plan,
-            admitted: admitted.collect(),
-            public: public.collect(),
+            allowed_callers: admitted.collect(),
+            public_ports: public.collect(),
             time_servers,
-            interface: bridge_network::interface(plan),
+            interface: bridge_network::interface_name(plan),
         }
     }
 
@@ -96,15 +96,15 @@ impl<'a> Firewall<'a> {
     pub(super) fn render(&self, host: &Host, members: &[(&'a Workload, &'a Member)]) -> String {
         let mut sections = Vec::new();
         let accept = |from: Sources, to: Option<Ip>, traffic: Traffic| AcceptRule {
-            over: &[],
+            interfaces: &[],
             from,
             to: to.map(|ip| ip.addr().into()),
             traffic,
         };
-        let callers = self.time_servers.callers(&host.name);
+        let callers = self.time_servers.allowed_clients(&host.name);
         if !callers.is_empty() {
             let from = Sources::from(&Callers::hosts(callers));
-            let time = Traffic::Udp(BTreeSet::from([time_servers::TIME]));
+            let time = Traffic::Udp(BTreeSet::from([time_servers::NTP_PORT]));
             sections.push(("the time".to_owned(), vec![accept(from, None, time)]));
         }
         let services = self.plan.host_services.iter();
@@ -112,25 +112,29 @@ impl<'a> Firewall<'a> {
         let services = services.filter(|service| !service.peers.is_empty());
         for service in services.filter(|service| service.member.host == host.name) {
             let peers = Sources::from(&Callers::hosts(service.peers.iter().copied()));
-            let spoken = Traffic::Protocol(service.protocol);
+            let protocol_traffic = Traffic::Protocol(service.protocol);
             let to = Some(service.member.address);
             sections.push((
                 service.component.to_string(),
-                vec![accept(peers, to, spoken)],
+                vec![accept(peers, to, protocol_traffic)],
             ));
         }
         let mut inside = None;
-        for (group, lanes) in self.lanes(members) {
-            let lanes = lanes.into_iter().map(|(lane, ports)| {
-                let traffic = match lane.datagrams {
+        for (group, traffic_classes) in self.open_ports(members) {
+            let traffic_classes = traffic_classes.into_iter().map(|(traffic_class, ports)| {
+                let traffic = match traffic_class.is_udp {
                     true => Traffic::Udp(ports),
                     false => Traffic::Tcp(ports),
                 };
-                accept(lane.from.clone(), Some(lane.to), traffic)
+                accept(
+                    traffic_class.sources.clone(),
+                    Some(traffic_class.destination),
+                    traffic,
+                )
             });
-            let section = (group.to_string(), lanes.collect());
+            let section = (group.to_string(), traffic_classes.collect());
             let is_inside = |(workload, _): &&(&Workload, &Member)| {
-                &workload.name == group && bridge_network::is_inside(workload)
+                &workload.name == group && bridge_network::uses_bridge(workload)
             };
             match members.iter().find(is_inside) {
                 Some(_) => inside.get_or_insert_with(Vec::new).push(section),
@@ -140,16 +144,16 @@ impl<'a> Firewall<'a> {
         for public in self.plan.inventory.bound_addresses(&host.name) {
             for (workload, member) in members {
                 let mut open: BTreeMap<(&Sources, bool), BTreeSet<Port>> = BTreeMap::new();
-                for name in &self.public[&workload.name] {
-                    let from = &self.admitted[&(&workload.name, *name)];
+                for name in &self.public_ports[&workload.name] {
+                    let from = &self.allowed_callers[&(&workload.name, *name)];
                     for port in member.ports.iter().filter(|port| port.name == **name) {
-                        for datagrams in [false, port.datagrams] {
+                        for datagrams in [false, port.has_udp] {
                             open.entry((from, datagrams)).or_default().insert(port.port);
                         }
                     }
                 }
                 // Networks of callers are IPv4.
-                open.retain(|(from, _), _| public.is_ipv4() || from.are_everyone());
+                open.retain(|(from, _), _| public.is_ipv4() || from.is_everyone());
                 let rules = open.into_iter().map(|((from, datagrams), ports)| {
                     let traffic = match datagrams {
                         true => Traffic::Udp(ports),
@@ -166,62 +170,62 @@ impl<'a> Firewall<'a> {
                 }
             }
         }
-        let led_inside = members
+        let forwarded_ports = members
             .iter()
-            .filter(|(workload, _)| bridge_network::is_inside(workload));
-        let led_inside = led_inside.flat_map(|(_, member)| {
+            .filter(|(workload, _)| bridge_network::uses_bridge(workload));
+        let forwarded_ports = forwarded_ports.flat_map(|(_, member)| {
             let ports = member.ports.iter();
             ports.map(|port| (member.address, port.port))
         });
         let inside = BridgeNetwork::new(
             self.interface.clone(),
-            led_inside,
+            forwarded_ports,
             inside.unwrap_or_default(),
         );
         Ruleset {
             identity: self.plan.identity(),
             host,
             operators: &self.plan.operators,
-            others: "Docker",
+            other_tables_owner: "Docker",
             sections,
-            inside,
+            bridge_network: inside,
         }
         .render()
     }
 
     /// The open ports of a host, by the group that listens and by the callers that may connect.
-    fn lanes(
+    fn open_ports(
         &self,
         members: &[(&'a Workload, &'a Member)],
     ) -> BTreeMap<&'a Name, BTreeMap<TrafficClass<'_>, BTreeSet<Port>>> {
-        let mut lanes: BTreeMap<&Name, BTreeMap<TrafficClass<'_>, BTreeSet<Port>>> =
+        let mut traffic_classes: BTreeMap<&Name, BTreeMap<TrafficClass<'_>, BTreeSet<Port>>> =
             BTreeMap::new();
         for (workload, member) in members {
-            let floating = self.plan.floating.iter();
+            let floating = self.plan.floating_ips.iter();
             let floating = floating.filter(|floating| floating.group == workload.name);
             let floating = floating.map(|floating| floating.ip);
             let addresses: Vec<Ip> = [member.address].into_iter().chain(floating).collect();
             for port in &member.ports {
-                let Some(from) = self.admitted.get(&(&workload.name, &port.name)) else {
+                let Some(sources) = self.allowed_callers.get(&(&workload.name, &port.name)) else {
                     continue;
                 };
-                let group = lanes.entry(&workload.name).or_default();
-                let mut open = |to, datagrams| {
-                    let lane = TrafficClass {
-                        to,
-                        datagrams,
-                        from,
+                let group = traffic_classes.entry(&workload.name).or_default();
+                let mut open = |to, is_udp| {
+                    let traffic_class = TrafficClass {
+                        destination: to,
+                        is_udp,
+                        sources,
                     };
-                    group.entry(lane).or_default().insert(port.port);
+                    group.entry(traffic_class).or_default().insert(port.port);
                 };
                 for to in &addresses {
                     open(*to, false);
-                    if port.datagrams {
+                    if port.has_udp {
                         open(*to, true);
                     }
                 }
             }
         }
-        lanes
+        traffic_classes
     }
 }

@@ -8,7 +8,7 @@ use crate::targets::hosts::Hosts;
 impl Hosts {
     /// The command that adds the rules of a host's new packet filter to those that the host has loaded. The host needs no new
     /// files for it.
-    pub fn let_in(plan: &Plan, host: &str) -> String {
+    pub fn add_firewall_rules(plan: &Plan, host: &str) -> String {
         let (table, folder, hosts) = (plan.identity().project(), &plan.folder, Hosts.name());
         format!(
             "awk '$1 == \"chain\" {{ c = $2 }} / accept$/ {{ print \"insert rule inet {table}\", c, $0 }}' \"generated/{folder}/{hosts}/{host}/system/etc/nftables.conf\" | ssh {host} sudo nft -f -"
@@ -16,7 +16,7 @@ impl Hosts {
     }
 
     /// The command that replaces the packet filter of a host with the one in its current folder.
-    pub fn shut_out(plan: &Plan, host: &str) -> String {
+    pub fn replace_firewall(plan: &Plan, host: &str) -> String {
         let (folder, filter) = (Hosts::folder(plan), "/etc/nftables.conf");
         format!(
             "ssh {host} 'sudo install -m 0644 {folder}/system{filter} {filter} && sudo nft -f {filter}'"

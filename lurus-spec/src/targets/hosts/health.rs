@@ -14,8 +14,8 @@ const RETRY_TIMEOUT: u64 = 30;
 
 impl Queries<'_> {
     /// `readiness`: the metrics of the script of that name, which runs again if an instance fails.
-    pub fn readiness(&mut self) {
-        self.define(FUNCTIONS);
+    pub fn add_readiness(&mut self) {
+        self.define_functions(FUNCTIONS);
         self.add_with_timeout("readiness", 50, "readiness");
     }
 
@@ -36,8 +36,8 @@ impl Queries<'_> {
         let issued = issuers
             .flat_map(|issuer| &issuer.certificates)
             .map(|name| name.as_str());
-        self.define(state::HEALTH);
-        self.readiness();
+        self.define_functions(state::HEALTH_FUNCTIONS);
+        self.add_readiness();
         self.add_query("probes", &shell::line(["installed", probes::SCRIPT]));
         self.add_query("disks", "disks");
         self.add_query(
@@ -73,13 +73,16 @@ impl Queries<'_> {
                 let command = format!("twice health_check {project}-{name}-1");
                 self.add_with_timeout(&format!("health.{name}"), RETRY_TIMEOUT, &command);
             }
-            for (question, args) in [
+            for (query, args) in [
                 ("summary", &workload.status),
-                ("firing", &workload.internal.firing),
+                ("firing", &workload.internal.active_alerts_command),
             ] {
                 if let Some(args) = args {
-                    let command = format!("twice timeout 10 {}", self.inside(index, member, args));
-                    self.add_with_timeout(&format!("{question}.{name}"), RETRY_TIMEOUT, &command);
+                    let command = format!(
+                        "twice timeout 10 {}",
+                        self.exec_in_member(index, member, args)
+                    );
+                    self.add_with_timeout(&format!("{query}.{name}"), RETRY_TIMEOUT, &command);
                 }
             }
         }

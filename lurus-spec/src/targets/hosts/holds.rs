@@ -27,7 +27,7 @@ impl Hold {
     ];
 
     /// The name of its file. Hosts keep these from one release to the next.
-    pub const fn mark(self) -> &'static str {
+    pub const fn marker_name(self) -> &'static str {
         match self {
             Self::Restore => "procedure",
             Self::AbandonedRestore => "procedure-abandoned",
@@ -39,10 +39,12 @@ impl Hold {
 
     /// The shell pattern that finds its files.
     pub fn pattern(self) -> String {
-        let mark = self.mark();
+        let marker = self.marker_name();
         match self {
-            Self::Rotation => format!("{mark}*"),
-            Self::Restore | Self::AbandonedRestore | Self::Maintenance | Self::Move => mark.into(),
+            Self::Rotation => format!("{marker}*"),
+            Self::Restore | Self::AbandonedRestore | Self::Maintenance | Self::Move => {
+                marker.into()
+            }
         }
     }
 
@@ -70,7 +72,7 @@ impl Hold {
     }
 
     /// Whether the lock refuses all commands but the one that has set it. The others last until another command has done its work.
-    pub const fn bars_commands(self) -> bool {
+    pub const fn blocks_commands(self) -> bool {
         match self {
             Self::Restore => true,
             Self::AbandonedRestore | Self::Maintenance | Self::Move | Self::Rotation => false,

@@ -17,8 +17,8 @@ pub(super) struct PrivateImage {
     pub(super) logins: Vec<String>,
 }
 
-pub(super) fn private(plan: &Plan, machine: &Machine<'_>) -> Vec<PrivateImage> {
-    if plan.logins.is_empty() {
+pub(super) fn private_images(plan: &Plan, machine: &Machine<'_>) -> Vec<PrivateImage> {
+    if plan.registry_logins.is_empty() {
         return Vec::new();
     }
     let all = machine.members.iter().map(|(workload, member)| {
@@ -36,25 +36,28 @@ pub(super) fn private(plan: &Plan, machine: &Machine<'_>) -> Vec<PrivateImage> {
 
 impl Hosts {
     /// The command with which a host pulls or builds the images of these members, unless it has them.
-    pub fn images(plan: &Plan, host: &str, members: &[&str]) -> String {
-        logged_in(plan, host, "images", members)
+    pub fn prepare_images(plan: &Plan, host: &str, members: &[&str]) -> String {
+        with_registry_logins(plan, host, "images", members)
     }
 
     /// The command with which a host builds the image of a member, even if it has one of that name.
-    pub fn rebuild(plan: &Plan, host: &str, member: &str) -> String {
-        logged_in(plan, host, "build", &[member])
+    pub fn rebuild_image(plan: &Plan, host: &str, member: &str) -> String {
+        with_registry_logins(plan, host, "build", &[member])
     }
 }
 
 /// A call of the host's script, with the passwords that these members need as its input.
-fn logged_in(plan: &Plan, host: &str, word: &str, members: &[&str]) -> String {
-    let call = Hosts::roll(plan, host, &format!("{word} {}", members.join(" ")));
+fn with_registry_logins(plan: &Plan, host: &str, word: &str, members: &[&str]) -> String {
+    let call = Hosts::run_rollout_step(plan, host, &format!("{word} {}", members.join(" ")));
     let named = plan.members();
     let named = named.filter(|(_, member)| members.contains(&member.name.as_str()));
     let logins = named.flat_map(|(workload, _)| plan.logins_of(workload));
     let file = format!("generated/{}/.env", plan.folder);
     let lines = logins.map(|login| {
-        let (print, name) = (shell::password(login, &file), login.password.env_name());
+        let (print, name) = (
+            shell::password_command(login, &file),
+            login.password.env_name(),
+        );
         format!("{print} | sed 's/^/{name}=/'; ")
     });
     let lines: String = lines.collect::<BTreeSet<_>>().into_iter().collect();

@@ -7,12 +7,12 @@ use crate::targets::upload_cost;
 
 /// The identifier of a member's lines in the journal of its host; `None` if its container does not log there.
 pub fn journal_tag(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
-    logging::is_journaled(plan, workload).then(|| logging::tag(plan, member.name.as_str()))
+    logging::is_journaled(plan, workload).then(|| logging::journal_tag(plan, member.name.as_str()))
 }
 
 /// The system files, by their paths below the root.
 pub(super) fn files(plan: &Plan) -> Vec<(String, File)> {
-    let Some(size) = plan.journal else {
+    let Some(size) = plan.journal_size else {
         return Vec::new();
     };
     let (project, header) = (plan.identity().project(), header(&plan.cluster));
@@ -29,10 +29,10 @@ pub(super) fn files(plan: &Plan) -> Vec<(String, File)> {
         "# {header}\n\
          # Where rsyslog is installed, it would copy the logs of members into a file without a size limit.\n\
          :syslogtag, startswith, \"{}\" stop\n",
-        logging::tag(plan, "")
+        logging::journal_tag(plan, "")
     );
     let file = |text: String, command| {
-        File::text(text).read_by("the host's journal", upload_cost(command))
+        File::text(text).with_reader("the host's journal", upload_cost(command))
     };
     vec![
         (

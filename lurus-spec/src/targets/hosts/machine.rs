@@ -41,7 +41,8 @@ impl Machine<'_> {
         let services = self.services.iter();
         let own = services.flat_map(|service| service.packages.iter().copied());
         let mut workloads = self.members.iter().map(|(workload, _)| workload);
-        let has_certificates = workloads.any(|it| !it.provided.is_empty() || it.tls.is_some());
+        let has_certificates =
+            workloads.any(|it| !it.provided_files.is_empty() || it.tls.is_some());
         // It reads when they expire.
         let reads = has_certificates.then_some("openssl");
         let packages = baseline::PACKAGES.into_iter().chain(own);

@@ -45,7 +45,7 @@ impl Hosts {
         format!("ssh {host} sudo sh {folder}/{}", script(workload))
     }
 
-    /// The command that runs a migration with the files that [`send`](Self::send) brought, so that a failure changes nothing on the host.
+    /// The command that runs a migration with the files that [`stage_files`](Self::stage_files) brought, so that a failure changes nothing on the host.
     pub fn migrate(plan: &Plan, workload: &Workload, host: &str) -> String {
         let state = Hosts::state_folder(plan);
         format!(
@@ -56,22 +56,22 @@ impl Hosts {
 
     /// The command that stops the timers of a host whose tasks would run the new image before this migration, until the rollout is done.
     /// `None` if the host has no such task.
-    pub fn hold_timers(plan: &Plan, migrating: &Workload, host: &str) -> Option<String> {
+    pub fn stop_timers(plan: &Plan, migrating: &Workload, host: &str) -> Option<String> {
         let waiting = plan.members().filter(|(workload, member)| {
             matches!(workload.kind, Kind::Scheduled(_))
-                && workload.awaits(migrating)
+                && workload.awaits_migration_of(migrating)
                 && member.host.as_str() == host
         });
-        Self::hold_timers_of(plan, host, waiting.map(|(_, member)| member))
+        Self::stop_timers_of(plan, host, waiting.map(|(_, member)| member))
     }
 
     /// The same for these members of the host.
-    pub fn hold_timers_of<'m>(
+    pub fn stop_timers_of<'m>(
         plan: &Plan,
         host: &str,
         members: impl Iterator<Item = &'m Member>,
     ) -> Option<String> {
-        let timers = members.filter_map(|member| task::timer_of(plan, member));
+        let timers = members.filter_map(|member| task::member_timer(plan, member));
         let timers = timers.collect::<Vec<_>>().join(" ");
         let state = Hosts::state_folder(plan);
         // A host may not have the timer yet.

@@ -43,12 +43,12 @@ use crate::localization::Words;
 use crate::model::{Identity, Inventory, TargetFeature};
 use crate::plan::{Index, Member, MemberAction, Plan, Platform, Symbol, Text};
 use crate::targets::compose::{self, Container, Sudo, command};
-use crate::targets::tls::floating;
+use crate::targets::tls::floating_addresses;
 use crate::targets::{
-    Access, Names, PersistentVolumes, RunbookStep, SecretCopies, Target, each, shell,
+    Access, Names, PersistentVolumes, RunbookStep, SecretCopies, Target, command_per_action, shell,
 };
 
-pub use rollout::quoted;
+pub use rollout::shell_line;
 pub use task::TaskProblem;
 
 /// Hosts with an engine each.
@@ -118,7 +118,7 @@ impl Target for Hosts {
         let members = workloads().flat_map(|workload| &workload.members);
         let hosts: BTreeSet<&str> = members.map(|member| member.host.as_str()).collect();
         let hosts: Vec<&str> = hosts.into_iter().collect();
-        let is_provided = workloads().any(|workload| !workload.provided.is_empty());
+        let is_provided = workloads().any(|workload| !workload.provided_files.is_empty());
         let (english, chinese) = if is_provided {
             (
                 "Create the missing secrets. Each host gets only the secrets of its own members. You provide the \
@@ -156,7 +156,7 @@ impl Target for Hosts {
                 Hosts::upload_all(plan, "$host")
             ),
         ));
-        steps.extend(system::start(plan));
+        steps.extend(system::setup_step(plan));
         steps.extend(migration::runbook_step(plan));
         steps.push(manual_step(plan));
         steps
@@ -166,59 +166,59 @@ impl Target for Hosts {
         self.command(plan, member, &MemberAction::Run(shell::split_words(how)))
     }
 
-    fn command(&self, plan: &Plan, member: &Member, act: &MemberAction) -> Option<String> {
+    fn command(&self, plan: &Plan, member: &Member, action: &MemberAction) -> Option<String> {
         let host = member.host.as_str();
         let file = compose_file(plan);
-        if let Some(line) = task::command(plan, member, act) {
-            return Some(shell::remote(host, &line, shell::Terminal::None));
+        if let Some(line) = task::command(plan, member, action) {
+            return Some(shell::remote_command(host, &line, shell::Terminal::None));
         }
-        let terminal = match act {
+        let terminal = match action {
             MemberAction::OnHost(args) => {
                 return Some(as_root(host, args));
             }
-            MemberAction::Visit(port) => {
+            MemberAction::PortForward(port) => {
                 let (port, address) = (member.port(port)?, member.address);
                 let forward = format!("{port}:{address}:{port}");
                 return Some(shell::line(["ssh", "-N", "-L", &forward, host]));
             }
-            MemberAction::Instead(_) => shell::Terminal::Allocated,
+            MemberAction::RunOneOff(_) => shell::Terminal::Allocated,
             MemberAction::Run(_)
             | MemberAction::Logs
             | MemberAction::Stop
             | MemberAction::Start
             | MemberAction::Restart
-            | MemberAction::Repeat
+            | MemberAction::Rerun
             | MemberAction::LastRun
             | MemberAction::Pause
             | MemberAction::Resume
-            | MemberAction::GiveUp
-            | MemberAction::Erase
-            | MemberAction::Forget => shell::Terminal::None,
+            | MemberAction::AbandonRuns
+            | MemberAction::EraseVolumes
+            | MemberAction::ClearElectionState => shell::Terminal::None,
         };
         let index = LazyCell::new(|| Index::of(plan));
-        let fill = |symbol: &Symbol| symbols::fill(&index, member, symbol);
-        let line = command(plan, Sudo::Yes, &file, member, act, &fill)?;
-        Some(shell::remote(host, &line, terminal))
+        let fill = |symbol: &Symbol| symbols::fill_symbol(&index, member, symbol);
+        let line = command(plan, Sudo::Yes, &file, member, action, &fill)?;
+        Some(shell::remote_command(host, &line, terminal))
     }
 
     fn access(&self, plan: &Plan, member: &Member, access: Access<'_>) -> Option<String> {
         let index = LazyCell::new(|| Index::of(plan));
-        let fill = |symbol: &Symbol| symbols::fill(&index, member, symbol);
+        let fill = |symbol: &Symbol| symbols::fill_symbol(&index, member, symbol);
         let docker = format!("sudo {}", access.docker(plan, member, &fill));
         let (line, terminal) = match access {
             Access::Log { lines, follow } => {
-                let journal = task::log(plan, member, lines, follow);
+                let journal = task::log_command(plan, member, lines, follow);
                 (journal.unwrap_or(docker), shell::Terminal::None)
             }
             Access::Exec { terminal: true, .. } => (docker, shell::Terminal::Allocated),
             Access::Exec { .. } | Access::Probe => (docker, shell::Terminal::None),
         };
-        Some(shell::remote(member.host.as_str(), &line, terminal))
+        Some(shell::remote_command(member.host.as_str(), &line, terminal))
     }
 
     fn query_command(&self, plan: &Plan, member: &Member, args: &[Text]) -> Option<String> {
         let index = LazyCell::new(|| Index::of(plan));
-        let fill = |symbol: &Symbol| symbols::fill(&index, member, symbol);
+        let fill = |symbol: &Symbol| symbols::fill_symbol(&index, member, symbol);
         let args = args.iter().map(|word| word.resolve(|symbol| fill(symbol)));
         // Without compose, which costs a host several times as much.
         let container = format!("{}-{}-1", plan.identity().project(), member.name);
@@ -227,14 +227,14 @@ impl Target for Hosts {
             member.host.as_str(),
             shell::line(exec.into_iter().chain(args)),
         );
-        Some(shell::remote(host, &line, shell::Terminal::None))
+        Some(shell::remote_command(host, &line, shell::Terminal::None))
     }
 
     /// A host is told once, when it is the turn of the last of its members: those that others need are in front of them.
-    fn commands(&self, plan: &Plan, acts: &[(&Member, &MemberAction)]) -> Vec<String> {
+    fn commands(&self, plan: &Plan, actions: &[(&Member, &MemberAction)]) -> Vec<String> {
         let file = compose_file(plan);
-        let at_once = compose::uniform_action(acts).and_then(|(act, members)| {
-            if let (MemberAction::OnHost(words), [_, _, ..]) = (act, &members[..]) {
+        let batch_command = compose::uniform_action(actions).and_then(|(action, members)| {
+            if let (MemberAction::OnHost(words), [_, _, ..]) = (action, &members[..]) {
                 let hosts: Vec<&str> = members.iter().map(|member| member.host.as_str()).collect();
                 let (hosts, line) = (hosts.join(" "), as_root("$host", words));
                 return Some(vec![format!("for host in {hosts}; do {line}; done")]);
@@ -248,15 +248,21 @@ impl Target for Hosts {
             let mut hosts = Vec::from_iter(hosts);
             hosts.sort_by_key(|(_, (last, _))| *last);
             let lines = hosts.into_iter().map(|(host, (_, members))| {
-                let line = compose::at_once(plan, Sudo::Yes, &file, &members, act)?;
-                Some(shell::remote(host.as_str(), &line, shell::Terminal::None))
+                let line = compose::batch_command(plan, Sudo::Yes, &file, &members, action)?;
+                Some(shell::remote_command(
+                    host.as_str(),
+                    &line,
+                    shell::Terminal::None,
+                ))
             });
             lines.collect()
         });
-        at_once.unwrap_or_else(|| each(acts, |member, act| self.command(plan, member, act)))
+        batch_command.unwrap_or_else(|| {
+            command_per_action(actions, |member, action| self.command(plan, member, action))
+        })
     }
 
-    fn moves(&self, plan: &Plan) -> Vec<RunbookStep> {
+    fn address_change_steps(&self, plan: &Plan) -> Vec<RunbookStep> {
         readdressing::steps(plan)
     }
 
@@ -266,7 +272,7 @@ impl Target for Hosts {
 
     fn names<'p>(&self, plan: &'p Plan) -> Names<'p> {
         let all = plan.members().map(|(workload, member)| {
-            let names = floating(plan, workload).chain([member.address.to_string()]);
+            let names = floating_addresses(plan, workload).chain([member.address.to_string()]);
             (&member.name, names.collect())
         });
         all.collect()
@@ -288,8 +294,8 @@ impl Target for Hosts {
 impl Hosts {
     /// The command that replaces the files on a host with the current ones.
     pub(crate) fn upload_all(plan: &Plan, host: &str) -> String {
-        let send = Hosts::send(plan, host, "settings.txt", None);
-        format!("{send} && {}", Hosts::roll(plan, host, "put"))
+        let send = Hosts::stage_files(plan, host, "settings.txt", None);
+        format!("{send} && {}", Hosts::run_rollout_step(plan, host, "put"))
     }
 
     /// The command that replaces only one file or folder of a host, once all of it has arrived. Folders stay the same ones, and the host
@@ -298,7 +304,7 @@ impl Hosts {
         let (home, folder) = (Hosts::folder(plan), &plan.folder);
         let (new, unpack) = (
             format!("{}/put", Hosts::state_folder(plan)),
-            rollout::UNPACK,
+            rollout::UNPACK_COMMAND,
         );
         let mut moved = format!("find . -type f | xargs -I FILE mv FILE {home}/FILE");
         if path == ".env" {
@@ -325,13 +331,13 @@ impl Hosts {
 
     /// The command that starts all members that a host lacks. It first removes containers that are no longer described, since one
     /// of them may use the port of a new member.
-    pub fn exchange(plan: &Plan, host: &str, members: &str) -> String {
+    pub fn up_removing_orphans(plan: &Plan, host: &str, members: &str) -> String {
         let compose = compose(plan);
         format!("ssh {host} {compose} up -d --no-deps --remove-orphans {members}")
     }
 
     /// The command at the end of a change: it removes containers that are no longer described. A newer Compose would recreate all others.
-    pub fn rest(plan: &Plan, host: &str) -> String {
+    pub fn finish_change(plan: &Plan, host: &str) -> String {
         format!(
             "ssh {host} {} up -d --no-recreate --remove-orphans",
             compose(plan)
@@ -339,8 +345,8 @@ impl Hosts {
     }
 
     /// The command that waits until every member on the host is ready. It fails if it cannot find out.
-    pub fn ready(plan: &Plan, host: &str) -> String {
-        let (states, ready) = (Container::STATES, rollout::ready_pattern());
+    pub fn wait_ready(plan: &Plan, host: &str) -> String {
+        let (states, ready) = (Container::STATES_FORMAT, rollout::ready_pattern());
         format!(
             "ssh {host} 'while s=$({} ps --all --format \"{states}\") || exit; printf %s \"$s\" | grep -qvxE \"{ready}\"; do sleep 2; done'",
             compose(plan)
@@ -351,7 +357,7 @@ impl Hosts {
 /// The command that runs these words on a host, as root.
 fn as_root(host: &str, args: &[String]) -> String {
     let args = std::iter::once("sudo").chain(args.iter().map(String::as_str));
-    shell::remote(host, &shell::line(args), shell::Terminal::None)
+    shell::remote_command(host, &shell::line(args), shell::Terminal::None)
 }
 
 fn compose_file(plan: &Plan) -> String {
@@ -369,8 +375,8 @@ fn manual_step(plan: &Plan) -> RunbookStep {
         "以下通常的命令在 `HOST` 上启动 `MEMBERS`，并等待其就绪。`cargo xtask diff --base COMMIT`（已部署的提交）会按[顺序](#order)列出成员，以及与这些命令不同之处。每次一台主机，主节点最后，其间完成[检查](#check)。最后两行在全部结束时对每台主机执行：移除不再描述的内容，并告知 `status` 所有重新加载和迁移均已完成：",
         [
             Hosts::up(plan, "HOST", "MEMBERS"),
-            Hosts::ready(plan, "HOST"),
-            Hosts::rest(plan, "HOST"),
+            Hosts::wait_ready(plan, "HOST"),
+            Hosts::finish_change(plan, "HOST"),
             format!(
                 "ssh HOST sudo sh {}/{} note-applied",
                 Hosts::folder(plan),

@@ -11,12 +11,12 @@ use crate::targets::hosts::Hosts;
 use crate::targets::hosts::machine::Machines;
 
 /// The name of the shared file in the folder of the target. A host's name has no dot.
-pub(super) const FILE: &str = "names.txt";
+pub(super) const FILE_NAME: &str = "names.txt";
 
 /// A site with more hosts has the shared file.
 const MAX_INLINE_HOSTS: usize = 50;
 
-pub(super) fn are_shared(plan: &Plan) -> bool {
+pub(super) fn uses_shared_file(plan: &Plan) -> bool {
     plan.inventory.hosts().len() > MAX_INLINE_HOSTS
 }
 
@@ -26,18 +26,18 @@ pub(super) fn file(plan: &Plan, lines: &str) -> File {
 
 /// The end of the command that passes the shared file to a host's script; `None` if there is no such file.
 pub(super) fn arguments(plan: &Plan) -> Option<String> {
-    are_shared(plan).then(|| format!("names < generated/{}/hosts/{FILE}", plan.folder))
+    uses_shared_file(plan).then(|| format!("names < generated/{}/hosts/{FILE_NAME}", plan.folder))
 }
 
 impl Hosts {
     /// The command that updates a host's `/etc/hosts`; `None` if its set-up does that.
-    pub fn name_hosts(plan: &Plan, host: &str) -> Option<String> {
-        Some(Hosts::roll(plan, host, &arguments(plan)?))
+    pub fn update_etc_hosts(plan: &Plan, host: &str) -> Option<String> {
+        Some(Hosts::run_rollout_step(plan, host, &arguments(plan)?))
     }
 }
 
 /// The names of all hosts, for `/etc/hosts`.
-pub(super) fn lines(plan: &Plan, machines: &Machines<'_>) -> String {
+pub(super) fn etc_hosts_lines(plan: &Plan, machines: &Machines<'_>) -> String {
     let mut out = String::new();
     for host in machines.keys() {
         let Some(host) = plan.inventory.host_named(host) else {

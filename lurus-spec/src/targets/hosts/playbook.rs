@@ -5,10 +5,10 @@ use crate::plan::Plan;
 use crate::targets::hosts::{Hosts, names};
 
 /// The file's name in the folder of the target.
-pub(super) const NAME: &str = "playbook.yml";
+pub(super) const FILE_NAME: &str = "playbook.yml";
 
 /// The name of the script beside it, with which it asks git.
-pub(super) const COMMIT: &str = "commit.sh";
+pub(super) const COMMIT_SCRIPT: &str = "commit.sh";
 
 pub(super) fn commit_script(plan: &Plan) -> File {
     let (header, script) = (header(&plan.cluster), include_str!("commit.sh"));
@@ -24,8 +24,8 @@ pub(super) fn file(plan: &Plan) -> File {
     let mut passwords = Vec::from_iter(logins.map(|login| login.password.env_name().to_string()));
     passwords.sort();
     passwords.dedup();
-    let shared = if names::are_shared(plan) {
-        names::FILE
+    let shared = if names::uses_shared_file(plan) {
+        names::FILE_NAME
     } else {
         ""
     };

@@ -7,7 +7,7 @@ use serde_json::json;
 use crate::file_tree::{File, header};
 use crate::literal::HostName;
 use crate::plan::{ClientProbe, Index, Member, Plan, Text};
-use crate::targets::hosts::symbols::fill;
+use crate::targets::hosts::symbols::fill_symbol;
 use crate::targets::shell;
 use crate::template;
 
@@ -15,7 +15,12 @@ use crate::template;
 pub(super) const SCRIPT: &str = "probes.sh";
 
 /// The command with which a host runs these words in one of its members.
-pub(super) fn inside(plan: &Plan, index: &Index<'_>, member: &Member, args: &[Text]) -> String {
+pub(super) fn exec_in_member(
+    plan: &Plan,
+    index: &Index<'_>,
+    member: &Member,
+    args: &[Text],
+) -> String {
     let project = plan.identity().project();
     format!(
         "docker exec {project}-{}-1 {}",
@@ -27,14 +32,14 @@ pub(super) fn inside(plan: &Plan, index: &Index<'_>, member: &Member, args: &[Te
 fn line(index: &Index<'_>, member: &Member, args: &[Text]) -> String {
     shell::line(
         args.iter()
-            .map(|word| word.resolve(|symbol| fill(index, member, symbol))),
+            .map(|word| word.resolve(|symbol| fill_symbol(index, member, symbol))),
     )
 }
 
 /// The script of each host that has something to try.
 pub(super) fn scripts<'p>(plan: &'p Plan, index: &Index<'_>) -> BTreeMap<&'p HostName, File> {
     let mut calls: BTreeMap<&HostName, String> = BTreeMap::new();
-    for floating in &plan.floating {
+    for floating in &plan.floating_ips {
         for member in plan
             .workload(&floating.group)
             .iter()
@@ -46,7 +51,7 @@ pub(super) fn scripts<'p>(plan: &'p Plan, index: &Index<'_>) -> BTreeMap<&'p Hos
     for probe in &plan.probes {
         let command = match probe.is_on_host {
             true => line(index, &probe.member, &probe.command),
-            false => inside(plan, index, &probe.member, &probe.command),
+            false => exec_in_member(plan, index, &probe.member, &probe.command),
         };
         let call = shell::line(["probe", probe.component.as_str(), &probe.description]);
         *calls.entry(&probe.member.host).or_default() += &format!("{call} {command} &\n");
@@ -57,7 +62,7 @@ pub(super) fn scripts<'p>(plan: &'p Plan, index: &Index<'_>) -> BTreeMap<&'p Hos
         &json!({
             "header": header(&plan.cluster),
             "series": ClientProbe::SERIES,
-            "holds": ClientProbe::HOLDS,
+            "holds": ClientProbe::VIRTUAL_IP_SERIES,
         }),
     );
     calls

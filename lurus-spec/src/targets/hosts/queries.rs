@@ -15,10 +15,10 @@ pub struct Queries<'p> {
 
 impl<'p> Queries<'p> {
     /// The usual time limit. A busy host must not be reported as down.
-    pub const SECONDS: u64 = 60;
+    pub const DEFAULT_TIMEOUT_SECONDS: u64 = 60;
 
     /// None yet.
-    pub fn to(plan: &'p Plan, host: &'p str) -> Self {
+    pub fn for_host(plan: &'p Plan, host: &'p str) -> Self {
         let find = Hosts::find_folder(plan);
         Self {
             plan,
@@ -29,7 +29,7 @@ impl<'p> Queries<'p> {
     }
 
     /// Adds shell functions for the commands.
-    pub fn define(&mut self, functions: &str) {
+    pub fn define_functions(&mut self, functions: &str) {
         if !self.functions.contains(functions) {
             self.functions += functions;
         }
@@ -37,7 +37,7 @@ impl<'p> Queries<'p> {
 
     /// Adds a command, which has the variables `project`, `home`, `state` and `folder`.
     pub fn add_query(&mut self, name: &str, command: &str) {
-        self.add_with_timeout(name, Self::SECONDS, command);
+        self.add_with_timeout(name, Self::DEFAULT_TIMEOUT_SECONDS, command);
     }
 
     /// The same with another time limit.
@@ -47,8 +47,8 @@ impl<'p> Queries<'p> {
     }
 
     /// The command that runs these words in a member.
-    pub fn inside(&self, index: &Index<'_>, member: &Member, args: &[Text]) -> String {
-        probes::inside(self.plan, index, member, args)
+    pub fn exec_in_member(&self, index: &Index<'_>, member: &Member, args: &[Text]) -> String {
+        probes::exec_in_member(self.plan, index, member, args)
     }
 
     /// The script for root. The braces keep a shell from running half of it.
@@ -71,8 +71,8 @@ impl<'p> Queries<'p> {
     }
 
     /// The script as one line with `ssh`. Commands find its input at the descriptor 4.
-    pub(super) fn line(&self) -> String {
+    pub(super) fn ssh_command(&self) -> String {
         let line = shell::line(["sudo", "-n", "sh", "-c", &self.script()]);
-        shell::remote(self.host, &line, shell::Terminal::None)
+        shell::remote_command(self.host, &line, shell::Terminal::None)
     }
 }

@@ -36,7 +36,7 @@ insert rule inet {table} input ct original ip daddr THERE ip protocol tcp reject
             format!(
                 "ssh HOST {compose} stop\n{}\nssh HOST {compose} up -d\n{}",
                 Hosts::upload_all(plan, "HOST"),
-                Hosts::ready(plan, "HOST"),
+                Hosts::wait_ready(plan, "HOST"),
                 compose = compose(plan),
             ),
         ),

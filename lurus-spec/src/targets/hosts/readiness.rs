@@ -17,7 +17,7 @@ use crate::template;
 pub(super) const SCRIPT: &str = "readiness.sh";
 
 /// How long a new container is not reported, unless its service sets a time to start.
-pub(super) const STARTING: Duration = Duration::minutes(3);
+pub(super) const STARTUP_GRACE: Duration = Duration::minutes(3);
 
 /// Runs its arguments, which print where the answer redirects to. A redirect to the same path over HTTPS comes from a middleware, and
 /// says nothing about the application.
@@ -59,7 +59,7 @@ pub(super) fn check(workload: &Workload, member: &Member) -> Option<[String; 2]>
 pub(super) fn script(plan: &Plan, members: &[(&Workload, &Member)]) -> Option<File> {
     let reports = members.iter().filter_map(|(workload, member)| {
         let [_, check] = check(workload, member)?;
-        let starting = workload.start_timeout.unwrap_or(STARTING).as_secs();
+        let starting = workload.start_timeout.unwrap_or(STARTUP_GRACE).as_secs();
         let (service, name) = (&workload.name, &member.name);
         Some(format!("report {service} {name} {starting} {check} &\n"))
     });
@@ -79,7 +79,7 @@ pub(super) fn script(plan: &Plan, members: &[(&Workload, &Member)]) -> Option<Fi
                 "header": header(&plan.cluster),
                 "project": project,
                 "series": series,
-                "restarts": Probe::RESTARTS,
+                "restarts": Probe::RESTARTS_SERIES,
                 "reports": reports,
                 "counts": counts,
             }),
@@ -89,17 +89,20 @@ pub(super) fn script(plan: &Plan, members: &[(&Workload, &Member)]) -> Option<Fi
 
 impl Hosts {
     /// What a member has to answer before the next one is replaced, in words, and the command with which its host asks it.
-    pub fn gate(workload: &Workload, member: &Member) -> Option<[String; 2]> {
+    pub fn readiness_gate(workload: &Workload, member: &Member) -> Option<[String; 2]> {
         let [what, line] = check(workload, member)?;
         let host = member.host.as_str();
-        Some([what, shell::remote(host, &line, shell::Terminal::None)])
+        Some([
+            what,
+            shell::remote_command(host, &line, shell::Terminal::None),
+        ])
     }
 
     /// The command that succeeds if a member passes the readiness check of the files from before the rollout that is under way.
     pub fn passes_previous_check(plan: &Plan, member: &Member) -> String {
         let script = format!("{}/before/{SCRIPT}", Hosts::state_folder(plan));
         let run = shell::line(["sudo", "sh", &script]);
-        let run = shell::remote(member.host.as_str(), &run, shell::Terminal::None);
+        let run = shell::remote_command(member.host.as_str(), &run, shell::Terminal::None);
         let passed = format!("^{}.*member=\"{}\"}} 1", Probe::SERIES, member.name);
         format!("{run} | {}", shell::line(["grep", "-q", &passed]))
     }
@@ -110,7 +113,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
     let (unit, project) = (readiness_unit(plan), plan.identity().project());
     let file = |path: String, text: String, cost: Cost| {
         let file = File::text(format!("# {}\n{text}", header(&plan.cluster)));
-        (path, file.read_by("the host itself", cost))
+        (path, file.with_reader("the host itself", cost))
     };
     let start = format!("systemctl enable {unit}.timer` and `systemctl restart {unit}.timer");
     let [service, timer] = task::unit_costs(&start);
@@ -118,7 +121,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
     [
         file(
             format!("etc/{project}/record-readiness"),
-            record(plan),
+            metrics_script(plan),
             Cost::Nothing,
         ),
         file(
@@ -157,7 +160,7 @@ pub(super) fn files(plan: &Plan) -> [(String, File); 3] {
 }
 
 /// The script that writes the results where the metrics of the host are collected.
-fn record(plan: &Plan) -> String {
+fn metrics_script(plan: &Plan) -> String {
     let (folder, state) = (task_metrics_dir(plan.identity()), Hosts::state_folder(plan));
     template::render(
         "record-readiness.sh",

@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::file_tree::{File, FileTree, digest, header};
 use crate::literal::{HostName, Name};
 use crate::plan::{Member, Plan, Workload, task_metrics_dir};
-use crate::targets::compose::{CHECK_IMAGES, Container, ServiceKind};
+use crate::targets::compose::{CHECK_IMAGES_SCRIPT, Container, ServiceKind};
 use crate::targets::hosts::machine::Machine;
 use crate::targets::hosts::{Hosts, baseline, images, names, state, task};
 use crate::targets::{nftables, shell};
@@ -32,13 +32,13 @@ const TEMPLATE: &str = concat!(
 
 /// Unpacks an archive from a laptop without its owners, its modes, and the files in which macOS keeps attributes. Any user of a container
 /// can read the files, so the folder above them has to keep other users out.
-pub(super) const UNPACK: &str = "tar --no-same-owner --exclude=._* -xf -; chmod -R a=r,u+w,a+X .; test ! -e .env || chmod 600 .env";
+pub(super) const UNPACK_COMMAND: &str = "tar --no-same-owner --exclude=._* -xf -; chmod -R a=r,u+w,a+X .; test ! -e .env || chmod 600 .env";
 
 /// The image that runs and two earlier ones, so that a rollback needs no registry.
 const RETAINED_IMAGES: usize = 3;
 
 /// Stands for the name of the host in a rendered template. No shell script contains this character.
-const HOST: &str = "\0";
+const HOST_PLACEHOLDER: &str = "\0";
 
 /// Values for the templates in `rollout/`.
 #[derive(Debug, Serialize)]
@@ -119,7 +119,7 @@ struct Cpu {
     otherwise: String,
 }
 
-/// Matches a whole line of [`Container::STATES`] about a server or a task that is ready.
+/// Matches a whole line of [`Container::STATES_FORMAT`] about a server or a task that is ready.
 pub(super) fn ready_pattern() -> String {
     let ready = Container::ready_pattern(&[ServiceKind::Server, ServiceKind::Task]);
     format!("[^:]+:{ready}")
@@ -133,7 +133,7 @@ fn cpu(machine: &Machine<'_>) -> Vec<Cpu> {
         Some(Cpu {
             flags: shell::line(cpu.flags),
             member: shell::line([member.name.as_str()]),
-            otherwise: shell::line([cpu.otherwise]),
+            otherwise: shell::line([cpu.advice]),
         })
     });
     needs.collect()
@@ -144,7 +144,7 @@ pub(super) struct Scripts<'p> {
     plan: &'p Plan,
     common: SharedValues,
     /// The text before, between and after the places of the name.
-    rendered: BTreeMap<HostValues, Vec<String>>,
+    rendered_parts: BTreeMap<HostValues, Vec<String>>,
 }
 
 impl<'p> Scripts<'p> {
@@ -152,8 +152,8 @@ impl<'p> Scripts<'p> {
     pub(super) fn new(plan: &'p Plan, names: &str) -> Self {
         Self {
             plan,
-            common: common(plan, names),
-            rendered: BTreeMap::new(),
+            common: shared_values(plan, names),
+            rendered_parts: BTreeMap::new(),
         }
     }
 
@@ -166,48 +166,58 @@ impl<'p> Scripts<'p> {
         let workloads = machine.members.iter().map(|(workload, _)| workload);
         let issuers = workloads.flat_map(|workload| &workload.internal.issuer);
         let issued = issuers.flat_map(|issuer| &issuer.certificates);
-        let own = HostValues {
+        let host_values = HostValues {
             issued: shell::line(issued.map(Name::as_str)),
             packages: Vec::from_iter(machine.packages()).join(" "),
             units: machine.units(plan).join(" "),
             system: paths.skip(1).collect(),
             timers: Vec::from_iter(task::timers(plan, machine)).join(" "),
             cpu: cpu(machine),
-            private: images::private(plan, machine),
+            private: images::private_images(plan, machine),
         };
-        let parts = self.rendered.entry(own).or_insert_with_key(|own| {
-            let text = template::render(SCRIPT, TEMPLATE, &Script { common, own });
-            text.split(HOST).map(str::to_owned).collect()
-        });
+        let parts = self
+            .rendered_parts
+            .entry(host_values)
+            .or_insert_with_key(|host_values| {
+                let text = template::render(
+                    SCRIPT,
+                    TEMPLATE,
+                    &Script {
+                        common,
+                        own: host_values,
+                    },
+                );
+                text.split(HOST_PLACEHOLDER).map(str::to_owned).collect()
+            });
         File::text(parts.join(host.as_str()))
     }
 }
 
-fn common(plan: &Plan, names: &str) -> SharedValues {
+fn shared_values(plan: &Plan, names: &str) -> SharedValues {
     let project = plan.identity().project();
     let [described, loaded] = state::packet_filters(plan);
     let find_folder = Hosts::find_folder(plan);
     SharedValues {
         header: header(&plan.cluster),
         cluster: plan.cluster.to_string(),
-        start: format!("/etc/{project}/{}", task::START),
+        start: format!("/etc/{project}/{}", task::START_TIMERS_SCRIPT),
         project,
-        host: HOST,
+        host: HOST_PLACEHOLDER,
         folder: Hosts::folder(plan),
         state: Hosts::state_folder(plan),
         find_folder: find_folder
             .lines()
             .flat_map(|line| ["    ", line, "\n"])
             .collect(),
-        hashes: state::HASHES,
-        applied: state::APPLIED,
-        health: super::state::HEALTH,
+        hashes: state::HASH_FUNCTIONS,
+        applied: state::APPLIED_FUNCTION,
+        health: super::state::HEALTH_FUNCTIONS,
         daemon: digest(baseline::daemon_json(plan).as_bytes()),
         firewall_unit: nftables::unit_path(plan.identity()),
         described,
         loaded,
         told: task_metrics_dir(plan.identity()).to_string(),
-        names: match names::are_shared(plan) {
+        names: match names::uses_shared_file(plan) {
             true => String::new(),
             false => names.to_owned(),
         },
@@ -218,7 +228,7 @@ fn common(plan: &Plan, names: &str) -> SharedValues {
         data_root: "{{.DockerRootDir}}",
         mounts: "{{range .Mounts}}{{$.Id}} {{.Source}} /proc/{{$.State.Pid}}/root{{println .Destination}}{{end}}",
         kept: RETAINED_IMAGES,
-        states: Container::STATES,
+        states: Container::STATES_FORMAT,
         ready: ready_pattern(),
         containers: r#"{{.Names}} {{.Label "com.docker.compose.project"}}"#,
     }
@@ -227,12 +237,12 @@ fn common(plan: &Plan, names: &str) -> SharedValues {
 impl Hosts {
     /// The command that brings the files of a host to it, beside those that it runs with, and a file of the whole cluster with them.
     /// It then says `word`, if there is one, to the script among them.
-    pub fn send(plan: &Plan, host: &str, beside: &str, word: Option<&str>) -> String {
+    pub fn stage_files(plan: &Plan, host: &str, beside: &str, word: Option<&str>) -> String {
         let (folder, state) = (&plan.folder, Hosts::state_folder(plan));
-        let then = word.map(|word| format!("; sh {state}/next/{SCRIPT} {word} </dev/null"));
-        let then = then.unwrap_or_default();
+        let follow_up = word.map(|word| format!("; sh {state}/next/{SCRIPT} {word} </dev/null"));
+        let follow_up = follow_up.unwrap_or_default();
         format!(
-            "tar -cf - -C generated/{folder} {beside} -C hosts/{host} . | ssh {host} 'sudo sh -ec \"install -d -m 700 {state}; cd {state}; rm -rf next; mkdir next; cd next; {UNPACK}{then}\"'"
+            "tar -cf - -C generated/{folder} {beside} -C hosts/{host} . | ssh {host} 'sudo sh -ec \"install -d -m 700 {state}; cd {state}; rm -rf next; mkdir next; cd next; {UNPACK_COMMAND}{follow_up}\"'"
         )
     }
 
@@ -240,42 +250,42 @@ impl Hosts {
     pub fn check_images(plan: &Plan, host: &str, members: &str) -> String {
         let next = format!("{}/next", Hosts::state_folder(plan));
         format!(
-            "ssh {host} 'sudo sh -ec \"sh {next}/{SCRIPT} check-architecture {members}; sh {next}/{CHECK_IMAGES} {members}\"'"
+            "ssh {host} 'sudo sh -ec \"sh {next}/{SCRIPT} check-architecture {members}; sh {next}/{CHECK_IMAGES_SCRIPT} {members}\"'"
         )
     }
 
-    /// The command that says one word to the script among the files that [`send`](Self::send) brought.
-    pub fn roll(plan: &Plan, host: &str, words: &str) -> String {
+    /// The command that says one word to the script among the files that [`stage_files`](Self::stage_files) brought.
+    pub fn run_rollout_step(plan: &Plan, host: &str, words: &str) -> String {
         let state = Hosts::state_folder(plan);
         format!("ssh {host} sudo sh {state}/next/{SCRIPT} {words}")
     }
 
     /// The command that confirms a new firewall. A shared connection would pass one that lets nobody in.
-    pub fn confirm(plan: &Plan, host: &str) -> String {
+    pub fn confirm_firewall(plan: &Plan, host: &str) -> String {
         let state = Hosts::state_folder(plan);
         format!("ssh -oControlPath=none {host} sudo sh {state}/next/{SCRIPT} reached")
     }
 
     /// The command that says a word to a host which has not got the files: it reads the script that was generated for `like`.
-    pub fn without_files(plan: &Plan, host: &str, like: &str, word: &str) -> String {
+    pub fn run_without_files(plan: &Plan, host: &str, like: &str, word: &str) -> String {
         let folder = &plan.folder;
         format!("ssh {host} sudo sh -s {word} < generated/{folder}/hosts/{like}/{SCRIPT}")
     }
 
-    /// The command with which a member's program reads the files that [`send`](Self::send) brought; `None` if it cannot.
+    /// The command with which a member's program reads the files that [`stage_files`](Self::stage_files) brought; `None` if it cannot.
     pub fn config_check(plan: &Plan, workload: &Workload, member: &Member) -> Option<String> {
-        let (program, args) = workload.tries.as_ref()?.split_first()?;
+        let (program, args) = workload.config_test.as_ref()?.split_first()?;
         let file = format!("{}/next/docker-compose.yml", Hosts::state_folder(plan));
         let run = ["sudo", "docker", "compose", "-f", &file, "run"];
         let options = ["--rm", "--no-deps", "-T", "--entrypoint", program];
         let head = run.into_iter().chain(options).chain([member.name.as_str()]);
         let line = shell::line(head.chain(args.iter().map(String::as_str)));
         let host = member.host.as_str();
-        Some(shell::remote(host, &line, shell::Terminal::None))
+        Some(shell::remote_command(host, &line, shell::Terminal::None))
     }
 
     /// The command that recreates members although their containers are as described, and notes it for whoever repeats the rollout.
-    pub fn renew(plan: &Plan, host: &str, members: &str) -> String {
+    pub fn force_recreate(plan: &Plan, host: &str, members: &str) -> String {
         let (folder, state) = (Hosts::folder(plan), Hosts::state_folder(plan));
         format!(
             "ssh {host} 'sudo sh -ec \"docker compose -f {folder}/docker-compose.yml up -d --no-deps --force-recreate {members}; mkdir -p {state}/renewed; cd {state}/renewed; touch {members}\"'"
@@ -289,7 +299,7 @@ impl Hosts {
 }
 
 /// A line of a shell, with its words quoted where that is needed.
-pub fn quoted(args: &[&str]) -> String {
+pub fn shell_line(args: &[&str]) -> String {
     shell::line(args)
 }
 
@@ -299,7 +309,7 @@ mod tests {
 
     #[test]
     fn the_script_has_what_its_template_reads() {
-        let own = &HostValues {
+        let host_values = &HostValues {
             cpu: vec![Cpu::default()],
             private: vec![images::PrivateImage {
                 logins: vec![String::new()],
@@ -308,7 +318,13 @@ mod tests {
             ..HostValues::default()
         };
         let common = &SharedValues::default();
-        let errors = template::check_against(TEMPLATE, &Script { common, own });
+        let errors = template::check_against(
+            TEMPLATE,
+            &Script {
+                common,
+                own: host_values,
+            },
+        );
         assert!(errors.is_empty(), "{errors:#?}");
     }
 }

@@ -6,7 +6,7 @@ use crate::file_tree::{File, header};
 use crate::plan::Plan;
 
 /// The file's name in the folder of the target.
-pub(super) const NAME: &str = "ssh_config";
+pub(super) const FILE_NAME: &str = "ssh_config";
 
 /// A block for each host that has ssh settings; `None` if no host has any.
 pub(super) fn file(plan: &Plan) -> Option<File> {

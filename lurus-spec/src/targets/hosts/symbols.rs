@@ -6,11 +6,11 @@ use crate::plan::{Index, Member, Symbol};
 use crate::targets::hosts::bridge_network;
 use crate::targets::referents::port;
 
-pub(super) fn fill(index: &Index<'_>, member: &Member, symbol: &Symbol) -> String {
+pub(super) fn fill_symbol(index: &Index<'_>, member: &Member, symbol: &Symbol) -> String {
     let colocated = |workload: &Name, port: &str| index.local_member(workload, port, &member.host);
     let is_inside = || {
         let own = index.member(&member.name);
-        own.is_some_and(|(workload, _)| bridge_network::is_inside(workload))
+        own.is_some_and(|(workload, _)| bridge_network::uses_bridge(workload))
     };
     match symbol {
         Symbol::OwnName => member.name.as_str().to_owned(),
@@ -33,7 +33,7 @@ pub(super) fn fill(index: &Index<'_>, member: &Member, symbol: &Symbol) -> Strin
         Symbol::BesideAddress(workload, name) => colocated(workload, name).address.to_string(),
         Symbol::BesidePort(workload, name) => port(colocated(workload, name), name),
         Symbol::EachBeside(workload, name) => index
-            .serving(workload, name, &member.host)
+            .serving_members(workload, name, &member.host)
             .iter()
             .map(|colocated| format!("{}:{}", colocated.address, port(colocated, name)))
             .collect::<Vec<_>>()

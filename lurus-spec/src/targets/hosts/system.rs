@@ -17,7 +17,7 @@ use crate::targets::{RunbookStep, upload_cost};
 use crate::yaml::{Node, document, map, seq};
 
 /// The function that gives the files of a host's system, once for each host.
-pub(super) fn trees(
+pub(super) fn system_trees(
     plan: &Plan,
     time_servers: &TimeServers<'_>,
     fill: &dyn Fn(&Member, &Symbol) -> String,
@@ -25,8 +25,8 @@ pub(super) fn trees(
     let project = plan.identity().project();
     let in_common = [baseline::files(plan).into(), journal::files(plan)].concat();
     let kernel = format!("etc/sysctl.d/60-{project}.conf");
-    let mut wanted = required_settings(plan);
-    let usual = settings(plan, BTreeMap::new());
+    let mut required = required_sysctls(plan);
+    let default_value = sysctl_file(plan, BTreeMap::new());
     let (tells, checks) = (drift::files(plan), super::readiness::files(plan));
     move |host, machine| {
         let mut tree = FileTree::default();
@@ -35,7 +35,7 @@ pub(super) fn trees(
             for file in &service.files {
                 let body = file.body.resolve(|symbol| fill(member, symbol));
                 let text = format!("# {}\n{body}", header(&plan.cluster));
-                let written = File::text(text).read_by(member.name.as_str(), file.cost.clone());
+                let written = File::text(text).with_reader(member.name.as_str(), file.cost.clone());
                 tree.add(&file.path.as_str()[1..], written);
             }
         }
@@ -45,8 +45,13 @@ pub(super) fn trees(
         for (path, file) in files.chain(time_servers.files(host)) {
             tree.add(path, file);
         }
-        let own = wanted.remove(host).map(|wanted| settings(plan, wanted));
-        tree.add(kernel.as_str(), own.unwrap_or_else(|| usual.clone()));
+        let host_sysctls = required
+            .remove(host)
+            .map(|required| sysctl_file(plan, required));
+        tree.add(
+            kernel.as_str(),
+            host_sysctls.unwrap_or_else(|| default_value.clone()),
+        );
         tree
     }
 }
@@ -55,24 +60,27 @@ pub(super) fn trees(
 type RequiredSysctls = BTreeMap<KernelSetting, BTreeSet<String>>;
 
 /// Adds a setting, unless its key has another value already.
-fn want_by_default(wanted: &mut RequiredSysctls, setting: KernelSetting, reader: &str) {
+fn add_default_sysctl(required: &mut RequiredSysctls, setting: KernelSetting, reader: &str) {
     let is_other = |other: &KernelSetting| other.key == setting.key && other.value != setting.value;
-    if !wanted.keys().any(is_other) {
-        wanted.entry(setting).or_default().insert(reader.to_owned());
+    if !required.keys().any(is_other) {
+        required
+            .entry(setting)
+            .or_default()
+            .insert(reader.to_owned());
     }
 }
 
 /// The file with the settings of a host's kernel: those of every host, and those that its members need.
-fn settings(plan: &Plan, mut wanted: RequiredSysctls) -> File {
-    for setting in baseline::kernel() {
-        want_by_default(&mut wanted, setting, "the host itself");
+fn sysctl_file(plan: &Plan, mut required: RequiredSysctls) -> File {
+    for setting in baseline::base_sysctls() {
+        add_default_sysctl(&mut required, setting, "the host itself");
     }
     let mut text = format!("# {}\n", header(&plan.cluster));
-    for KernelSetting { key, value, why } in wanted.keys() {
+    for KernelSetting { key, value, why } in required.keys() {
         text += &format!("\n# {why}\n{key} = {value}\n");
     }
     let impact = Impact {
-        workloads: wanted.into_values().flatten().collect(),
+        workloads: required.into_values().flatten().collect(),
         cost: upload_cost("sysctl --system"),
         ..Impact::default()
     };
@@ -80,8 +88,8 @@ fn settings(plan: &Plan, mut wanted: RequiredSysctls) -> File {
 }
 
 /// The step that sets up the hosts, whose folders were copied to them; `None` if nothing runs on them.
-pub(super) fn start(plan: &Plan) -> Option<RunbookStep> {
-    let hosts: Vec<&str> = baseline::used(plan)
+pub(super) fn setup_step(plan: &Plan) -> Option<RunbookStep> {
+    let hosts: Vec<&str> = baseline::used_hosts(plan)
         .into_iter()
         .map(HostName::as_str)
         .collect();
@@ -103,11 +111,11 @@ pub(super) fn start(plan: &Plan) -> Option<RunbookStep> {
 }
 
 /// The name of the file with all hosts.
-pub(super) const INVENTORY: &str = "inventory.yml";
+pub(super) const INVENTORY_FILE: &str = "inventory.yml";
 
 /// The names of the variables in [`inventory`]: the packages, the units and the timers of a host, and the names of all hosts.
 fn variables(plan: &Plan) -> [String; 4] {
-    ["packages", "units", "timers", "names"].map(|what| plan.identity().of_hosts(what))
+    ["packages", "units", "timers", "names"].map(|what| plan.identity().ansible_variable(what))
 }
 
 /// Without it, a play waits for minutes at a host that has lost power.
@@ -132,7 +140,7 @@ pub(super) fn inventory(plan: &Plan, machines: &Machines<'_>, names: &str) -> Fi
             .with_some("ansible_port", port.map(|set| set.value.get()))
             .with(in_packages.clone(), seq(machine.packages()))
             .with(in_units.clone(), seq(machine.units(plan)))
-            .with_filled(in_timers.clone(), seq(task::timers(plan, machine)));
+            .with_non_empty(in_timers.clone(), seq(task::timers(plan, machine)));
         (host.to_string(), vars)
     });
     let vars = map([(in_names, names)]).with("ansible_ssh_extra_args", KEEP_ALIVE);
@@ -142,22 +150,22 @@ pub(super) fn inventory(plan: &Plan, machines: &Machines<'_>, names: &str) -> Fi
 }
 
 /// The lowest port on which programs may listen without the rights of root.
-const LOW_PORTS: &str = "net.ipv4.ip_unprivileged_port_start";
+const UNPRIVILEGED_PORT_START: &str = "net.ipv4.ip_unprivileged_port_start";
 
 /// The settings that members need of their hosts' kernels.
-fn required_settings(plan: &Plan) -> BTreeMap<&HostName, RequiredSysctls> {
+fn required_sysctls(plan: &Plan) -> BTreeMap<&HostName, RequiredSysctls> {
     let mut hosts: BTreeMap<_, RequiredSysctls> = BTreeMap::new();
     for (workload, member) in plan.members() {
         let settings = workload.kernel.iter().cloned();
-        for setting in settings.chain(low_port(workload, member)) {
-            let wanted = hosts.entry(&member.host).or_default();
-            let members = wanted.entry(setting).or_default();
+        for setting in settings.chain(low_port_sysctl(workload, member)) {
+            let required = hosts.entry(&member.host).or_default();
+            let members = required.entry(setting).or_default();
             members.insert(member.name.to_string());
         }
     }
     for (workload, member) in plan.members() {
         for setting in &workload.internal.host_kernel {
-            want_by_default(
+            add_default_sysctl(
                 hosts.entry(&member.host).or_default(),
                 setting.clone(),
                 member.name.as_str(),
@@ -169,23 +177,26 @@ fn required_settings(plan: &Plan) -> BTreeMap<&HostName, RequiredSysctls> {
 }
 
 /// What a member needs that listens on a port below 1024: it is on the network of its host, and has no rights of root there.
-fn low_port(workload: &Workload, member: &Member) -> Option<KernelSetting> {
-    let has_own = workload.kernel.iter().any(|own| own.key == LOW_PORTS);
+fn low_port_sysctl(workload: &Workload, member: &Member) -> Option<KernelSetting> {
+    let has_own = workload
+        .kernel
+        .iter()
+        .any(|host_sysctls| host_sysctls.key == UNPRIVILEGED_PORT_START);
     let ports = member.ports.iter().map(|port| port.port.get());
     let lowest = ports.min().filter(|port| *port < 1024)?;
-    (!has_own && !bridge_network::is_inside(workload)).then(|| KernelSetting {
-        key: LOW_PORTS,
+    (!has_own && !bridge_network::uses_bridge(workload)).then(|| KernelSetting {
+        key: UNPRIVILEGED_PORT_START,
         value: lowest.to_string(),
         why: "Lets members listen on this port and above without root or a capability.",
     })
 }
 
 /// Leaves one value for low ports: the lowest one serves all members of a host.
-fn with_lowest_port(wanted: &mut RequiredSysctls) {
-    let (ports, others): (Vec<_>, Vec<_>) = std::mem::take(wanted)
+fn with_lowest_port(required: &mut RequiredSysctls) {
+    let (ports, others): (Vec<_>, Vec<_>) = std::mem::take(required)
         .into_iter()
-        .partition(|(setting, _)| setting.key == LOW_PORTS);
-    wanted.extend(others);
+        .partition(|(setting, _)| setting.key == UNPRIVILEGED_PORT_START);
+    required.extend(others);
     let number = |setting: &KernelSetting| setting.value.parse::<u16>().ok();
     let lowest = ports
         .iter()
@@ -193,6 +204,6 @@ fn with_lowest_port(wanted: &mut RequiredSysctls) {
         .min_by_key(|set| number(set));
     if let Some(lowest) = lowest.cloned() {
         let members = ports.into_iter().flat_map(|(_, members)| members);
-        wanted.insert(lowest, members.collect());
+        required.insert(lowest, members.collect());
     }
 }

@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use crate::file_tree::{File, header};
 use crate::localization::Words;
 use crate::plan::{
-    Cost, CronField, EXIT_STATUS, Kind, Member, MemberAction, Plan, Schedule, TaskRuns, Workload,
-    task_metrics_dir,
+    Cost, CronField, EXIT_STATUS_SERIES, Kind, Member, MemberAction, Plan, Schedule, TaskRuns,
+    Workload, task_metrics_dir,
 };
 use crate::targets::hosts::Hosts;
 use crate::targets::hosts::machine::Machine;
@@ -60,7 +60,7 @@ pub(super) fn timers(plan: &Plan, machine: &Machine<'_>) -> BTreeSet<String> {
 }
 
 /// The timer of a member; `None` if it has no schedule.
-pub(super) fn timer_of(plan: &Plan, member: &Member) -> Option<String> {
+pub(super) fn member_timer(plan: &Plan, member: &Member) -> Option<String> {
     let task = tasks(plan).find(|task| task.member.name == member.name)?;
     Some(format!("{}.timer", task.unit()))
 }
@@ -75,28 +75,28 @@ pub(super) fn files(plan: &Plan, machine: &Machine<'_>) -> Vec<(String, File)> {
     let file = |text: String, readers: &[Task<'_>], cost: Cost| {
         let file = File::text(format!("# {}\n{text}", header(&plan.cluster)));
         let names = readers.iter().map(|task| task.member.name.as_str());
-        names.fold(file, |file, name| file.read_by(name, cost.clone()))
+        names.fold(file, |file, name| file.with_reader(name, cost.clone()))
     };
-    let made = upload_cost("systemd-tmpfiles --create");
+    let tmpfiles_cost = upload_cost("systemd-tmpfiles --create");
     // Each run reads them again.
     let mut files = vec![
         (
             format!("etc/{project}/run-task"),
-            file(run(plan), &tasks, Cost::Nothing),
+            file(run_script(plan), &tasks, Cost::Nothing),
         ),
         (
-            format!("etc/{project}/{START}"),
-            file(start(plan), &tasks, Cost::Nothing),
+            format!("etc/{project}/{START_TIMERS_SCRIPT}"),
+            file(start_timers_script(plan), &tasks, Cost::Nothing),
         ),
         (
             format!("etc/tmpfiles.d/{project}.conf"),
-            file(init_result_files(plan, &tasks), &tasks, made),
+            file(init_result_files(plan, &tasks), &tasks, tmpfiles_cost),
         ),
     ];
     for task in tasks {
         let unit = task.unit();
         let path = format!("etc/systemd/system/{unit}");
-        let line = format!("sh /etc/{project}/{START} {unit}.timer");
+        let line = format!("sh /etc/{project}/{START_TIMERS_SCRIPT} {unit}.timer");
         let [reload, start] = unit_costs(&line);
         let service = file(task.service(), &[task], reload);
         files.push((format!("{path}.service"), service));
@@ -128,7 +128,7 @@ pub(super) fn find_files(plan: &Plan) -> String {
 }
 
 /// The script that runs a task once.
-fn run(plan: &Plan) -> String {
+fn run_script(plan: &Plan) -> String {
     let project = plan.identity().project();
     let folder = task_metrics_dir(plan.identity());
     let find = find_files(plan);
@@ -157,7 +157,7 @@ else
     systemctl clean --what=state "{project}-$task.timer"
     exit
 fi
-printf '{EXIT_STATUS}{{task="%s"}} %s\n' "$task" "$status" > "$told.new"
+printf '{EXIT_STATUS_SERIES}{{task="%s"}} %s\n' "$task" "$status" > "$told.new"
 # The file's modification time is that of the last successful run.
 [ "$status" -eq 0 ] || touch -r "$told" "$told.new"
 mv "$told.new" "$told"
@@ -167,13 +167,13 @@ exit "$status"
 }
 
 /// The name of the script that starts timers.
-pub(super) const START: &str = "start-timers";
+pub(super) const START_TIMERS_SCRIPT: &str = "start-timers";
 
 /// The script that starts timers with the times that they have now.
-fn start(plan: &Plan) -> String {
+fn start_timers_script(plan: &Plan) -> String {
     let project = plan.identity().project();
     format!(
-        r#"# Starts timers of the cluster with their current schedules: `sh /etc/{project}/{START} {project}-TASK.timer`.
+        r#"# Starts timers of the cluster with their current schedules: `sh /etc/{project}/{START_TIMERS_SCRIPT} {project}-TASK.timer`.
 for timer; do
     # A timer that has run and is no longer enabled was paused by an operator.
     if [ -e "/var/lib/systemd/timers/stamp-$timer" ] && ! systemctl --quiet is-enabled "$timer"; then
@@ -195,7 +195,7 @@ fn init_result_files(plan: &Plan, tasks: &[Task<'_>]) -> String {
     for task in tasks {
         let name = &task.member.name;
         out += &format!(
-            "f {folder}/{name}.prom 0644 root root - {EXIT_STATUS}{{task=\"{name}\"}}\\x200\\n\n"
+            "f {folder}/{name}.prom 0644 root root - {EXIT_STATUS_SERIES}{{task=\"{name}\"}}\\x200\\n\n"
         );
     }
     out
@@ -210,7 +210,7 @@ impl Task<'_> {
     fn service(&self) -> String {
         let (unit, project) = (self.unit(), self.plan.identity().project());
         let stop = self.workload.stop.grace.as_secs() + 10;
-        let out = Hosts::maintenance_mark(self.plan);
+        let out = Hosts::maintenance_marker(self.plan);
         format!(
             "[Unit]\n\
              Description={} of {project}\n\
@@ -247,13 +247,13 @@ impl Task<'_> {
             self.member.name,
             self.plan.identity().project(),
             self.runs.schedule,
-            calendar(&self.runs.schedule),
+            on_calendar(&self.runs.schedule),
         )
     }
 }
 
 /// A schedule as systemd reads it: `Mon,Fri *-*-* 03:00:00 UTC`.
-fn calendar(schedule: &Schedule) -> String {
+fn on_calendar(schedule: &Schedule) -> String {
     const DAYS: [&str; 7] = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
     let weekdays = match &schedule.weekdays {
         CronField::Any => String::new(),
@@ -286,16 +286,16 @@ pub enum TaskProblem {
 }
 
 impl Hosts {
-    /// The tasks with a trouble, by what systemd said about the units of [`query`].
+    /// The tasks with a trouble, by what systemd said about the units of [`status_query`].
     pub fn task_problems<'p>(plan: &'p Plan, answer: &str) -> Vec<(&'p Member, TaskProblem)> {
-        let has = |unit: &str, is_meant: &dyn Fn(&str) -> bool| {
+        let has = |unit: &str, is_selected: &dyn Fn(&str) -> bool| {
             let mut units = answer.split("\n\n").map(str::lines);
             let id = format!("Id={unit}");
             let unit = units.find(|lines| lines.clone().any(|line| line == id));
-            unit.is_some_and(|mut lines| lines.any(is_meant))
+            unit.is_some_and(|mut lines| lines.any(is_selected))
         };
         let is_failed = |line: &str| line.starts_with("Result=") && line != "Result=success";
-        let troubles = tasks(plan).flat_map(|task| {
+        let problems = tasks(plan).flat_map(|task| {
             let unit = task.unit();
             let failed = has(&format!("{unit}.service"), &is_failed);
             let paused = has(&format!("{unit}.timer"), &|line| {
@@ -305,22 +305,27 @@ impl Hosts {
             let paused = paused.then_some((task.member, TaskProblem::Paused));
             failed.into_iter().chain(paused)
         });
-        troubles.collect()
+        problems.collect()
     }
 }
 
 /// The command that asks systemd about the tasks of a host; `None` if it has none.
-pub(super) fn query(plan: &Plan, host: &str) -> Option<String> {
-    let own = tasks(plan).filter(|task| task.member.host.as_str() == host);
-    let units =
-        own.flat_map(|task| ["service", "timer"].map(|end| format!("{}.{end}", task.unit())));
+pub(super) fn status_query(plan: &Plan, host: &str) -> Option<String> {
+    let host_tasks = tasks(plan).filter(|task| task.member.host.as_str() == host);
+    let units = host_tasks
+        .flat_map(|task| ["service", "timer"].map(|end| format!("{}.{end}", task.unit())));
     let units: Vec<String> = units.collect();
     let show = ["systemctl", "show", "--property=Id,Result,UnitFileState"].map(str::to_owned);
     (!units.is_empty()).then(|| shell::line(show.into_iter().chain(units)))
 }
 
 /// The command that prints the log of a scheduled task on its host; `None` for other members.
-pub(super) fn log(plan: &Plan, member: &Member, lines: u32, follow: bool) -> Option<String> {
+pub(super) fn log_command(
+    plan: &Plan,
+    member: &Member,
+    lines: u32,
+    follow: bool,
+) -> Option<String> {
     let task = tasks(plan).find(|task| task.member.name == member.name)?;
     let (unit, follow) = (task.unit(), if follow { " --follow" } else { "" });
     Some(format!(
@@ -330,14 +335,14 @@ pub(super) fn log(plan: &Plan, member: &Member, lines: u32, follow: bool) -> Opt
 
 /// The command that acts on a task on its host; `None` if the member is not a scheduled task, or if a task is treated like any
 /// other member.
-pub(super) fn command(plan: &Plan, member: &Member, act: &MemberAction) -> Option<String> {
+pub(super) fn command(plan: &Plan, member: &Member, action: &MemberAction) -> Option<String> {
     let task = tasks(plan).find(|task| task.member.name == member.name)?;
     let unit = task.unit();
     let timer = format!("{unit}.timer");
     let system = |args: &[&str]| shell::line(["sudo", "systemctl"].iter().chain(args));
-    match act {
-        MemberAction::Repeat => Some(system(&["start", &unit])),
-        MemberAction::Logs => log(plan, member, 50, false),
+    match action {
+        MemberAction::Rerun => Some(system(&["start", &unit])),
+        MemberAction::Logs => log_command(plan, member, 50, false),
         MemberAction::LastRun => Some(system(&["--no-pager", "status", &timer, &unit])),
         MemberAction::Pause => Some(system(&["disable", "--now", &timer])),
         // `clean` deletes the time of the last run, so that the timer does not catch up on missed runs.
@@ -351,10 +356,10 @@ pub(super) fn command(plan: &Plan, member: &Member, act: &MemberAction) -> Optio
         | MemberAction::Stop
         | MemberAction::Start
         | MemberAction::Restart
-        | MemberAction::GiveUp
-        | MemberAction::Erase
-        | MemberAction::Forget
-        | MemberAction::Instead(_)
-        | MemberAction::Visit(_) => None,
+        | MemberAction::AbandonRuns
+        | MemberAction::EraseVolumes
+        | MemberAction::ClearElectionState
+        | MemberAction::RunOneOff(_)
+        | MemberAction::PortForward(_) => None,
     }
 }

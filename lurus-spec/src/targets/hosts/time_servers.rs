@@ -18,43 +18,45 @@ use crate::targets::hosts::machine::Machines;
 use crate::targets::upload_cost;
 
 /// The port of NTP (RFC 5905).
-pub(super) const TIME: Port = Port::constant(123);
+pub(super) const NTP_PORT: Port = Port::constant(123);
 
 /// How many hosts, and how many zones, have a time server. The number is fixed so that the files grow with the number of hosts, not with its square.
 /// Four servers can tell which one of them is wrong, and a fifth may be unavailable (RFC 8633, section 3.2).
-const SERVERS: usize = 5;
+const TIME_SERVER_COUNT: usize = 5;
 
 /// The hosts that carry members, and those of them that are time servers.
 #[derive(Debug)]
 pub(super) struct TimeServers<'a> {
     plan: &'a Plan,
-    used: BTreeSet<&'a HostName>,
+    used_hosts: BTreeSet<&'a HostName>,
     servers: BTreeSet<&'a HostName>,
 }
 
 impl<'a> TimeServers<'a> {
     /// Chooses the first hosts of the inventory, and the first host of each of its first zones.
     pub(super) fn of(plan: &'a Plan, machines: &Machines<'a>) -> Self {
-        let used: BTreeSet<&HostName> = machines.keys().copied().collect();
+        let used_hosts: BTreeSet<&HostName> = machines.keys().copied().collect();
         let hosts = plan.inventory.hosts().iter();
-        let hosts = hosts.filter(|host| used.contains(&host.name));
+        let hosts = hosts.filter(|host| used_hosts.contains(&host.name));
         let mut zones = BTreeSet::new();
         let of_zones = hosts
             .clone()
             .filter(|host| host.zone.as_ref().is_some_and(|zone| zones.insert(zone)));
-        let servers = hosts.take(SERVERS).chain(of_zones.take(SERVERS));
+        let servers = hosts
+            .take(TIME_SERVER_COUNT)
+            .chain(of_zones.take(TIME_SERVER_COUNT));
         let servers = servers.map(|host| &host.name).collect();
         Self {
             plan,
-            used,
+            used_hosts,
             servers,
         }
     }
 
     /// The addresses that may ask this host for the time.
-    pub(super) fn callers(&self, host: &HostName) -> BTreeSet<Ip> {
+    pub(super) fn allowed_clients(&self, host: &HostName) -> BTreeSet<Ip> {
         match self.servers.contains(host) {
-            true => self.reachable_peers(&self.used, host),
+            true => self.reachable_peers(&self.used_hosts, host),
             false => BTreeSet::new(),
         }
     }
@@ -66,7 +68,7 @@ impl<'a> TimeServers<'a> {
         let file = |kind: &str, text: String, cost| {
             let file = File::text(format!("# {header}\n{text}"));
             let path = format!("etc/chrony/{kind}.d/60-{project}.{kind}");
-            (path, file.read_by("the host's clock", cost))
+            (path, file.with_reader("the host's clock", cost))
         };
         let restart = upload_cost("systemctl restart chrony");
         let reload = Cost::Reload("chronyc reload sources".to_owned());
@@ -79,7 +81,7 @@ impl<'a> TimeServers<'a> {
     fn settings(&self, host: &HostName) -> String {
         let mut out = "# Steps a wrong clock at boot; afterwards it is only slewed.\nmakestep 1.0 3\nrtcsync\n".to_owned();
         out += "# With NTS sources, as on Ubuntu, chrony would otherwise never fall back to the other hosts.\nauthselectmode ignore\n";
-        if self.callers(host).is_empty() {
+        if self.allowed_clients(host).is_empty() {
             return out;
         }
         out += "# If no outside server is reachable, the hosts agree on a time among themselves.\n\

@@ -10,7 +10,7 @@ use crate::literal::{Name, Port};
 use crate::plan::{Plan, ServedName};
 use crate::targets::k3s::metadata::object;
 use crate::targets::k3s::network::{self, tcp};
-use crate::targets::k3s::traefik::{ANNOTATION, CONTROLLER};
+use crate::targets::k3s::traefik::{ANNOTATION_PREFIX, CONTROLLER};
 use crate::yaml::{Node, map, seq};
 
 pub(super) const ISSUERS: &str = "bootstrap/issuers.yaml";
@@ -23,7 +23,7 @@ pub(super) fn certificates(plan: &Plan) -> &BTreeSet<Name> {
 }
 
 /// All names of a certificate, if the Ingress of this name orders it. Only one Ingress can own a certificate.
-pub(super) fn ordered_by(plan: &Plan, name: &ServedName) -> Option<Node> {
+pub(super) fn names_ordered_by(plan: &Plan, name: &ServedName) -> Option<Node> {
     let all = plan.edges.iter().flat_map(|edge| &edge.names);
     let sharing = all.filter(|other| other.certificate == name.certificate);
     let sharing = Vec::from_iter(sharing.map(|other| other.name.as_str()));
@@ -34,11 +34,15 @@ pub(super) fn ordered_by(plan: &Plan, name: &ServedName) -> Option<Node> {
 /// An Issuer for each edge that orders certificates.
 pub(super) fn issuers(plan: &Plan) -> Vec<Node> {
     let issuers = plan.edges.iter().filter_map(|edge| {
-        let acme = plan.served.get(&edge.names.first()?.name)?.acme.as_ref()?;
+        let acme = plan
+            .served_details
+            .get(&edge.names.first()?.name)?
+            .acme
+            .as_ref()?;
         // A challenge comes before the redirect to HTTPS, and before denied paths.
         let annotations = map([
-            (format!("{ANNOTATION}.entrypoints"), "web"),
-            (format!("{ANNOTATION}.priority"), "20000"),
+            (format!("{ANNOTATION_PREFIX}.entrypoints"), "web"),
+            (format!("{ANNOTATION_PREFIX}.priority"), "20000"),
         ]);
         let ingress = map([("ingressClassName", CONTROLLER)])
             .with("serviceType", "ClusterIP")
@@ -77,7 +81,7 @@ pub(super) fn solver_policy(plan: &Plan) -> Option<Node> {
     certificates(plan).first()?;
     let solvers = map([("acme.cert-manager.io/http01-solver", "true")]);
     let rule = map([
-        ("from", seq([network::caller()])),
+        ("from", seq([network::controller_peer()])),
         ("ports", seq([tcp(SOLVER_PORT)])),
     ]);
     let spec = map([("podSelector", map([("matchLabels", solvers)]))])

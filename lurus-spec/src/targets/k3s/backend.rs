@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::literal::Name;
 use crate::plan::{Destination, Plan, PortName, Route};
-use crate::targets::k3s::address::{any, namespace};
-use crate::targets::k3s::fields::ports;
-use crate::targets::k3s::metadata::{head, selected};
+use crate::targets::k3s::address::{any_member_service, namespace};
+use crate::targets::k3s::fields::service_ports;
+use crate::targets::k3s::metadata::{object_head, selector_labels};
 use crate::yaml::{Node, map};
 
 /// A kind of route that needs a Service of its own.
@@ -29,8 +29,8 @@ impl BackendKind {
 
     fn service(self, group: &Name) -> String {
         match self {
-            Self::Grpc => format!("{}-grpc", any(group)),
-            Self::Sticky => format!("{}-sticky", any(group)),
+            Self::Grpc => format!("{}-grpc", any_member_service(group)),
+            Self::Sticky => format!("{}-sticky", any_member_service(group)),
         }
     }
 
@@ -51,11 +51,12 @@ impl BackendKind {
 }
 
 /// The backend of a route in an Ingress; `None` if it leads to no group.
-pub(super) fn of(route: &Route) -> Option<Node> {
+pub(super) fn route_backend(route: &Route) -> Option<Node> {
     let Destination::Group { group, port } = &route.to else {
         return None;
     };
-    let name = BackendKind::of(route, port).map_or_else(|| any(group), |kind| kind.service(group));
+    let name = BackendKind::of(route, port)
+        .map_or_else(|| any_member_service(group), |kind| kind.service(group));
     let service = map([("name", name)]).with("port", map([("name", port.as_ref())]));
     Some(map([("service", service)]))
 }
@@ -80,9 +81,9 @@ pub(super) fn services(plan: &Plan) -> Vec<Node> {
         let metadata = map([("name", kind.service(group))])
             .with("namespace", namespace(plan.identity()))
             .with("annotations", kind.annotations());
-        let spec = map([("selector", selected(plan, group))])
-            .with("ports", ports(plan.workload(group)?, Some(&routed)));
-        let service = head("v1", "Service", metadata).with("spec", spec);
+        let spec = map([("selector", selector_labels(plan, group))])
+            .with("ports", service_ports(plan.workload(group)?, Some(&routed)));
+        let service = object_head("v1", "Service", metadata).with("spec", spec);
         Some(super::middleware::with_transport(plan, group, service))
     });
     services.collect()

@@ -21,7 +21,7 @@ use crate::targets::{nftables, upload_cost};
 use crate::yaml::{Node, document, documents, seq};
 
 /// The file with the token that hosts use to join.
-pub(super) const TOKEN: &str = "/etc/rancher/k3s/token";
+pub(super) const TOKEN_FILE: &str = "/etc/rancher/k3s/token";
 
 /// How to make K3S read a changed configuration. Pods keep running meanwhile.
 fn restart_instructions() -> Words {
@@ -34,7 +34,7 @@ fn restart_instructions() -> Words {
 
 /// The cost of a changed server address. K3S looks for its own address in the data that the servers share, and exits if it is
 /// missing.
-fn other_address() -> Words {
+fn address_change_cost() -> Words {
     Words::new(
         "K3S servers store each other's addresses in their data, and a server with a changed address does not start. Remove \
          and rejoin one server at a time: run `kubectl delete node HOST` and `systemctl stop k3s`, move \
@@ -63,15 +63,15 @@ pub(super) fn files(plan: &Plan) -> Vec<(String, File)> {
     for (host, ip) in nodes.all() {
         let is_server = nodes.is_server(host);
         let node = match is_server {
-            true => server(plan, &nodes, host, ip),
-            false => node(&nodes, host, ip),
+            true => server_settings(plan, &nodes, host, ip),
+            false => node_settings(&nodes, host, ip),
         };
         let mut config = with_cost(
             document(&header, &node),
             Cost::Procedure(restart_instructions()),
         );
         // Agents do not have this key.
-        let danger = Cost::DataDanger(other_address());
+        let danger = Cost::DataDanger(address_change_cost());
         config
             .impact
             .keys
@@ -100,11 +100,11 @@ pub(super) fn files(plan: &Plan) -> Vec<(String, File)> {
 
 /// The settings that servers and agents have in common. A host asks one server when it joins. After that it knows all servers,
 /// and remembers them while it is off. So servers ask the first server, and agents are spread over all servers.
-fn node(nodes: &Nodes<'_>, host: &Host, ip: Ip) -> Node {
+fn node_settings(nodes: &Nodes<'_>, host: &Host, ip: Ip) -> Node {
     let mut agents = nodes.agents.iter();
     let agent = agents.position(|(agent, _)| agent.name == host.name);
-    let asked = agent.map_or(0, |number| number % nodes.servers.len().max(1));
-    let joins = nodes.servers.get(asked);
+    let server_index = agent.map_or(0, |number| number % nodes.servers.len().max(1));
+    let joins = nodes.servers.get(server_index);
     let joins = joins.filter(|(server, _)| server.name != host.name);
     let server = joins.map(|(_, server)| format!("https://{server}:{API_PORT}"));
     let zone = host.zone.as_ref();
@@ -112,10 +112,10 @@ fn node(nodes: &Nodes<'_>, host: &Host, ip: Ip) -> Node {
     Node::empty_map()
         .with_some("cluster-init", joins.is_none().then_some(true))
         .with_some("server", server)
-        .with("token-file", TOKEN)
+        .with("token-file", TOKEN_FILE)
         .with("node-name", host.name.to_string())
         .with("node-ip", ip.to_string())
-        .with_filled("node-label", seq(labels))
+        .with_non_empty("node-label", seq(labels))
         // The remaining memory is for pods. Kubernetes places no pod where its limit does not fit.
         .with(
             "kubelet-arg",
@@ -124,21 +124,21 @@ fn node(nodes: &Nodes<'_>, host: &Host, ip: Ip) -> Node {
 }
 
 /// All settings after the address of the host must be equal on all servers: K3S refuses a server with different values.
-fn server(plan: &Plan, nodes: &Nodes<'_>, host: &Host, ip: Ip) -> Node {
-    let floating = plan.floating.iter().map(|floating| floating.ip);
+fn server_settings(plan: &Plan, nodes: &Nodes<'_>, host: &Host, ip: Ip) -> Node {
+    let floating = plan.floating_ips.iter().map(|floating| floating.ip);
     let names = nodes.servers.iter().map(|(_, ip)| *ip).chain(floating);
     let names: BTreeSet<Ip> = names.collect();
     let ranges = Ranges::of(&plan.inventory);
-    node(nodes, host, ip)
+    node_settings(nodes, host, ip)
         .with("advertise-address", ip.to_string())
         .with("tls-san", seq(names.iter().map(ToString::to_string)))
         .with("cluster-cidr", ranges.pods.to_string())
         .with("service-cidr", ranges.services.to_string())
-        .with("cluster-dns", ranges.name_service.to_string())
+        .with("cluster-dns", ranges.dns_address.to_string())
         .with("cluster-domain", DOMAIN)
         .with("flannel-backend", "vxlan")
         .with("secrets-encryption", true)
-        .with_filled("disable", seq(disabled(plan)))
+        .with_non_empty("disable", seq(disabled_components(plan)))
         .with("etcd-snapshot-schedule-cron", "0 */6 * * *")
         .with("etcd-snapshot-retention", Node::Int(28))
         .with("write-kubeconfig-mode", "0600")
@@ -146,9 +146,9 @@ fn server(plan: &Plan, nodes: &Nodes<'_>, host: &Host, ip: Ip) -> Node {
 
 /// The parts of K3S that this cluster does not need. If a component is the edge,
 /// the edge of K3S would take its ports.
-fn disabled(plan: &Plan) -> impl Iterator<Item = &'static str> {
+fn disabled_components(plan: &Plan) -> impl Iterator<Item = &'static str> {
     let edge = plan.edges.is_empty().then_some(traefik::CONTROLLER);
-    let has_folders = super::address::chosen_class(plan).is_none();
+    let has_folders = super::address::configured_storage_class(plan).is_none();
     edge.into_iter()
         .chain(has_folders.then_some("local-storage"))
 }

@@ -7,9 +7,9 @@ use crate::component::{Check, Rule};
 use crate::literal::Name;
 use crate::plan::{Edge, Plan, Platform as _, Workload};
 use crate::report::{Origin, Report};
-use crate::targets::k3s::edge::{ENDS, ONCE};
-use crate::targets::k3s::fields::identity;
-use crate::targets::k3s::findings::{omit, origin, unsayable};
+use crate::targets::k3s::edge::{DESTINATION_RULE, SHARED_CONTROLLER_RULE};
+use crate::targets::k3s::fields::run_as_ids;
+use crate::targets::k3s::findings::{inexpressible_texts, omit_component_help, origin};
 use crate::targets::k3s::ranges::{self, Ranges};
 use crate::targets::k3s::symbols::SymbolResolver;
 use crate::targets::k3s::tls::is_tls;
@@ -19,15 +19,15 @@ use crate::targets::k3s::{K3s, host_reserves, name, user};
 pub(super) const RULES: &[Rule] = &[
     UNSUPPORTED,
     name::NAME_CONFLICT,
-    user::KNOWN,
-    FOUNDED,
-    ONCE,
-    ENDS,
+    user::NUMERIC_USER_RULE,
+    BOOTSTRAP_RULE,
+    SHARED_CONTROLLER_RULE,
+    DESTINATION_RULE,
     super::external_traffic::CLIENT_ADDRESSES,
     super::external_traffic::OUTGOING_CALLS,
-    host_reserves::PORTS,
-    host_reserves::MEMORY,
-    super::firewall::EXPOSED,
+    host_reserves::PORTS_RULE,
+    host_reserves::MEMORY_RULE,
+    super::firewall::EXPOSED_PORT_RULE,
 ];
 
 pub(super) const UNSUPPORTED: Rule = Rule {
@@ -46,7 +46,7 @@ components with one member each instead of one with two, or a numeric user for a
     check: Check::Planned(check_unsupported),
 };
 
-const FOUNDED: Rule = Rule {
+const BOOTSTRAP_RULE: Rule = Rule {
     code: "L0905",
     ensures: "Ensure K3S can be brought up on the hosts of a cluster that asks for it.",
     explain: "\
@@ -57,11 +57,11 @@ program: by the image with its name.
 
 Write `k3s = \"rancher/k3s:v1.36.8-k3s1\"` into `[images]`, and put all hosts on one network.",
     source: "https://docs.k3s.io/cli/server: `--cluster-cidr`, `--service-cidr`, `--node-ip`",
-    check: Check::Planned(founded),
+    check: Check::Planned(check_bootstrap),
 };
 
 /// The kernel settings that pods may have under the strictest pod security standard.
-const SAFE_SETTINGS: &[&str] = &[
+const SAFE_SYSCTLS: &[&str] = &[
     "net.ipv4.ip_local_port_range",
     "net.ipv4.ip_local_reserved_ports",
     "net.ipv4.ip_unprivileged_port_start",
@@ -75,12 +75,12 @@ const SAFE_SETTINGS: &[&str] = &[
 
 fn check_unsupported(plan: &Plan, report: &mut Report) {
     let target = K3s.name();
-    let filler = SymbolResolver::of(plan);
+    let resolver = SymbolResolver::of(plan);
     for workload in &plan.workloads {
         let Some(origin) = origin(workload) else {
             continue;
         };
-        for (what, help) in missing(&filler, workload) {
+        for (what, help) in unmet_needs(&resolver, workload) {
             let title = format!("on `{target}`, `{}` cannot have {what}", workload.name);
             let finding = UNSUPPORTED.error(title).primary(origin.clone(), "needs it");
             report.push(finding.help(help));
@@ -89,10 +89,10 @@ fn check_unsupported(plan: &Plan, report: &mut Report) {
 }
 
 /// The needs of a workload that a pod cannot meet, each with a help text.
-fn missing(filler: &SymbolResolver<'_>, workload: &Workload) -> Vec<(String, String)> {
+fn unmet_needs(resolver: &SymbolResolver<'_>, workload: &Workload) -> Vec<(String, String)> {
     let mut refused = Vec::new();
-    if workload.is_of_hosts() {
-        refused.extend(host_agent_problems(filler, workload));
+    if workload.is_per_host() {
+        refused.extend(host_agent_problems(resolver, workload));
     } else {
         let paths = workload.host_paths.iter();
         refused.extend(paths.map(|path| format!("the host directory {}", path.path)));
@@ -101,21 +101,21 @@ fn missing(filler: &SymbolResolver<'_>, workload: &Workload) -> Vec<(String, Str
         refused.push("files that differ between hosts".to_owned());
     }
     for setting in &workload.kernel {
-        if !SAFE_SETTINGS.contains(&setting.key) {
+        if !SAFE_SYSCTLS.contains(&setting.key) {
             refused.push(format!("the kernel setting {}", setting.key));
         }
     }
-    let mut routed = filler.plan.edges.iter().flat_map(Edge::groups);
+    let mut routed = resolver.plan.edges.iter().flat_map(Edge::groups);
     if routed.any(|(group, port)| *group == workload.name && is_tls(workload, port)) {
         refused.push("a route of the edge to a port that speaks only TLS".to_owned());
     }
-    if identity(workload).is_some_and(|(user, _)| user == 0) {
+    if run_as_ids(workload).is_some_and(|(user, _)| user == 0) {
         refused.push("root rights".to_owned());
     }
-    let leave = |what: String| (what, omit(&workload.component));
+    let leave = |what: String| (what, omit_component_help(&workload.component));
     let mut missing: Vec<(String, String)> = refused.into_iter().map(leave).collect();
     if let Some(user) = &workload.user
-        && identity(workload).is_none()
+        && run_as_ids(workload).is_none()
     {
         missing.push((
             format!("the user `{user}` without a numeric ID"),
@@ -134,21 +134,21 @@ fn missing(filler: &SymbolResolver<'_>, workload: &Workload) -> Vec<(String, Str
             "run one instance, and give a second service with `.shares(…)` the others".to_owned(),
         ));
     }
-    missing.extend(unsayable(filler, workload));
+    missing.extend(inexpressible_texts(resolver, workload));
     missing
 }
 
 /// The needs of per-host agents that cannot be met: their namespace contains nothing else, and they use the host's network.
-fn host_agent_problems(filler: &SymbolResolver<'_>, workload: &Workload) -> Vec<String> {
+fn host_agent_problems(resolver: &SymbolResolver<'_>, workload: &Workload) -> Vec<String> {
     let mut refused = Vec::new();
     let mut refuse = |is: bool, what: &str| refused.extend(is.then(|| what.to_owned()));
-    let mut flows = filler.plan.flows.iter();
+    let mut flows = resolver.plan.flows.iter();
     refuse(
         !workload.volumes.is_empty(),
         "data volumes, because it belongs to its hosts",
     );
     refuse(
-        workload.secrets().next().is_some() || !workload.provided.is_empty(),
+        workload.secrets().next().is_some() || !workload.provided_files.is_empty(),
         "secrets, because it belongs to its hosts",
     );
     refuse(
@@ -162,7 +162,7 @@ fn host_agent_problems(filler: &SymbolResolver<'_>, workload: &Workload) -> Vec<
     refused
 }
 
-fn founded(plan: &Plan, report: &mut Report) {
+fn check_bootstrap(plan: &Plan, report: &mut Report) {
     let Some(origin) = plan.workloads.iter().find_map(origin) else {
         return;
     };
@@ -170,37 +170,37 @@ fn founded(plan: &Plan, report: &mut Report) {
     if Release::of(plan).is_none() {
         let title = format!("the release of `{target}` is not pinned");
         let help = format!("write `{IMAGE} = \"rancher/k3s:v1.36.8-k3s1\"` into `[images]`");
-        let finding = FOUNDED.error(title).help(help);
+        let finding = BOOTSTRAP_RULE.error(title).help(help);
         report.push(finding.primary(origin.clone(), "needs a pinned release"));
     }
     if Nodes::of(plan).is_none() {
         let title = format!("the hosts of `{target}` do not share a network");
-        let finding = FOUNDED
+        let finding = BOOTSTRAP_RULE
             .error(title)
             .help("give every host an address on one network");
         report.push(finding.primary(origin.clone(), "runs on one of these hosts"));
     }
-    ranges::callers(plan, &FOUNDED, &origin, report);
+    ranges::check_caller_overlap(plan, &BOOTSTRAP_RULE, &origin, report);
     for network in plan.inventory.networks() {
-        for (own, what) in Ranges::of(&plan.inventory).named() {
-            if let Some(range) = network.ranges().find(|range| range.overlaps(&own)) {
+        for (k3s_range, what) in Ranges::of(&plan.inventory).with_purposes() {
+            if let Some(range) = network.ranges().find(|range| range.overlaps(&k3s_range)) {
                 let name = &network.name;
                 let title =
                     format!("network {name} overlaps the addresses of {what} on `{target}`");
                 let at = network_origin(plan, name, &origin);
-                let finding = FOUNDED
+                let finding = BOOTSTRAP_RULE
                     .error(title)
                     .help("give the network other addresses");
-                report.push(finding.primary(at, format!("{range} overlaps {own}")));
+                report.push(finding.primary(at, format!("{range} overlaps {k3s_range}")));
             }
         }
     }
 }
 
 /// A member on a network, or any other place of the description.
-fn network_origin(plan: &Plan, network: &Name, otherwise: &Origin) -> Origin {
+fn network_origin(plan: &Plan, network: &Name, fallback: &Origin) -> Origin {
     let mut members = plan.workloads.iter().flat_map(|workload| &workload.members);
     members
         .find(|member| &member.network == network)
-        .map_or_else(|| otherwise.clone(), |member| member.origin.clone())
+        .map_or_else(|| fallback.clone(), |member| member.origin.clone())
 }

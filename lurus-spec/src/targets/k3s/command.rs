@@ -5,10 +5,10 @@
 use std::cell::LazyCell;
 
 use crate::plan::{Kind, Member, MemberAction, Plan, Text, Workload};
-use crate::targets::access::{Access, input, tail};
-use crate::targets::k3s::address::{is_deployment, namespace_of, pod};
-use crate::targets::k3s::fields::{HOST_FIELD, MEMBER};
-use crate::targets::k3s::part::{PodSet, parts};
+use crate::targets::access::{Access, exec_options, logs_options};
+use crate::targets::k3s::address::{is_deployment, namespace_of, pod_name};
+use crate::targets::k3s::fields::{HOST_FIELD, MEMBER_LABEL};
+use crate::targets::k3s::part::{PodSet, pod_sets};
 use crate::targets::k3s::symbols::SymbolResolver;
 use crate::targets::k3s::{K3s, script};
 use crate::targets::shell;
@@ -24,23 +24,23 @@ pub(super) fn command(
     let group = label(workload);
     let on_host = format!("{HOST_FIELD}={}", member.host);
     let of_host = ["-l", &group, "--field-selector", &on_host];
-    let is_first = is_first(workload, member);
-    let name = pod(workload, member);
-    let pod = reference(plan, workload, member);
-    let on_member = |action| script::call(plan, action, &pod, &[]);
+    let is_first = is_only_pod(workload, member);
+    let name = pod_name(workload, member);
+    let pod = pod_reference(plan, workload, member);
+    let on_member = |action| script::pod_command(plan, action, &pod, &[]);
     let is_instance = is_deployment(plan, workload);
     let count = [workload.members.len().to_string()];
-    let on_instance = |action| script::call_instance(plan, action, &name, &count);
+    let on_instance = |action| script::instance_command(plan, action, &name, &count);
     match (act, &workload.kind) {
         (MemberAction::Restart, _) if is_instance => Some(on_instance("restart")),
         (MemberAction::Stop, _) if is_instance => Some(on_instance("stop")),
         (MemberAction::Start, _) if is_instance => Some(on_instance("start")),
-        (MemberAction::Erase | MemberAction::Instead(_), _) if is_instance => None,
+        (MemberAction::EraseVolumes | MemberAction::RunOneOff(_), _) if is_instance => None,
         (MemberAction::Run(args), Kind::Service) => {
             // Some commands read a file or a secret.
             let exec = line(&["exec", "-i"]);
             let args = Vec::from_iter(args.iter().map(|word| Text::from(word.as_str())));
-            let args = filled(plan, workload, member, &args);
+            let args = resolve_args(plan, workload, member, &args);
             Some(format!("{exec} {pod} -- {}", shell::line(args)))
         }
         (MemberAction::Logs, Kind::Service) => {
@@ -50,7 +50,7 @@ pub(super) fn command(
         (MemberAction::Logs, Kind::Task { .. } | Kind::Scheduled(_)) => {
             Some(line(&["logs", "--tail", "50", "-l", &group]))
         }
-        (MemberAction::Restart, Kind::Service) if member.of_host => {
+        (MemberAction::Restart, Kind::Service) if member.is_host_bound => {
             Some(line(&[&["delete", "pod"], &of_host[..]].concat()))
         }
         (MemberAction::Restart, Kind::Service) if is_first => {
@@ -59,10 +59,10 @@ pub(super) fn command(
             Some(format!("{restart}\n{wait}"))
         }
         (MemberAction::Restart, Kind::Service) => Some(on_member("restart")),
-        (MemberAction::Repeat, Kind::Task { .. }) => Some(repeat(plan, workload, &[])),
-        (MemberAction::Repeat, Kind::Scheduled(_)) => {
+        (MemberAction::Rerun, Kind::Task { .. }) => Some(rerun_commands(plan, workload, &[])),
+        (MemberAction::Rerun, Kind::Scheduled(_)) => {
             let job = format!("cronjob/{}", workload.name);
-            Some(script::call(plan, "run", &job, &[]))
+            Some(script::pod_command(plan, "run", &job, &[]))
         }
         (MemberAction::LastRun, Kind::Scheduled(_)) => {
             Some(line(&["get", "cronjob,job", "-l", &group]))
@@ -80,22 +80,27 @@ pub(super) fn command(
                 &suspend,
             ]))
         }
-        (MemberAction::Visit(port), Kind::Service) => {
+        (MemberAction::PortForward(port), Kind::Service) => {
             let number = member.port(port)?.to_string();
-            Some(format!("{} {number}", K3s::forward(plan, workload, member)))
+            Some(format!(
+                "{} {number}",
+                K3s::port_forward_command(plan, workload, member)
+            ))
         }
-        (MemberAction::GiveUp, Kind::Scheduled(_)) => Some(K3s::give_up(plan, workload, "HOST")),
+        (MemberAction::AbandonRuns, Kind::Scheduled(_)) => {
+            Some(K3s::abandon_runs_commands(plan, workload, "HOST"))
+        }
         // Each host always has its agent.
         (
             MemberAction::Stop
             | MemberAction::Start
-            | MemberAction::Erase
-            | MemberAction::Instead(_),
+            | MemberAction::EraseVolumes
+            | MemberAction::RunOneOff(_),
             Kind::Service,
-        ) if member.of_host => None,
+        ) if member.is_host_bound => None,
         // The only pod of a Deployment, which has no data.
         (MemberAction::Stop, Kind::Service) if is_first => {
-            let member_label = format!("{}={name}", plan.identity().mark(MEMBER));
+            let member_label = format!("{}={name}", plan.identity().kubernetes_label(MEMBER_LABEL));
             let stop = line(&["scale", "--replicas=0", &pod]);
             let wait = line(&[
                 "wait",
@@ -110,20 +115,22 @@ pub(super) fn command(
         (MemberAction::Start, Kind::Service) if is_first => {
             Some(line(&["scale", "--replicas=1", &pod]))
         }
-        (MemberAction::Erase | MemberAction::Instead(_), Kind::Service) if is_first => None,
+        (MemberAction::EraseVolumes | MemberAction::RunOneOff(_), Kind::Service) if is_first => {
+            None
+        }
         (MemberAction::Stop, Kind::Service) => Some(on_member("stop")),
         (MemberAction::Start, Kind::Service) => Some(on_member("start")),
-        (MemberAction::Erase, Kind::Service) => Some(on_member("erase")),
-        (MemberAction::Instead(args), Kind::Service) => {
-            let args = filled(plan, workload, member, args);
-            Some(script::call(plan, "instead", &pod, &args))
+        (MemberAction::EraseVolumes, Kind::Service) => Some(on_member("erase")),
+        (MemberAction::RunOneOff(args), Kind::Service) => {
+            let args = resolve_args(plan, workload, member, args);
+            Some(script::pod_command(plan, "instead", &pod, &args))
         }
-        (MemberAction::Instead(args), Kind::Scheduled(_)) => {
-            let args = filled(plan, workload, member, args);
+        (MemberAction::RunOneOff(args), Kind::Scheduled(_)) => {
+            let args = resolve_args(plan, workload, member, args);
             let job = format!("cronjob/{}", workload.name);
-            Some(script::call(plan, "instead", &job, &args))
+            Some(script::pod_command(plan, "instead", &job, &args))
         }
-        (MemberAction::Forget, _) => {
+        (MemberAction::ClearElectionState, _) => {
             let election = workload.election.as_ref()?;
             let records = std::iter::once(&election.lock).chain(&election.records);
             let records = records.map(String::as_str);
@@ -131,36 +138,36 @@ pub(super) fn command(
             let args: Vec<&str> = delete.chain(records).collect();
             Some(line(&args))
         }
-        // `MemberAction::Repeat` runs a task. Nothing in the plan runs directly on a host.
+        // `MemberAction::Rerun` runs a task. Nothing in the plan runs directly on a host.
         (
             MemberAction::Run(_)
             | MemberAction::Restart
             | MemberAction::Stop
             | MemberAction::Start
-            | MemberAction::Erase,
+            | MemberAction::EraseVolumes,
             Kind::Task { .. } | Kind::Scheduled(_),
         )
         | (
             MemberAction::LastRun
             | MemberAction::Pause
             | MemberAction::Resume
-            | MemberAction::GiveUp,
+            | MemberAction::AbandonRuns,
             Kind::Service | Kind::Task { .. },
         )
-        | (MemberAction::Instead(_), Kind::Task { .. })
-        | (MemberAction::Visit(_), Kind::Task { .. } | Kind::Scheduled(_))
-        | (MemberAction::Repeat, Kind::Service)
+        | (MemberAction::RunOneOff(_), Kind::Task { .. })
+        | (MemberAction::PortForward(_), Kind::Task { .. } | Kind::Scheduled(_))
+        | (MemberAction::Rerun, Kind::Service)
         | (MemberAction::OnHost(_), _) => None,
     }
 }
 
 /// Whether a member is the only pod of a Deployment.
-fn is_first(workload: &Workload, member: &Member) -> bool {
-    member.index == 1 && parts(workload).contains(&PodSet::First)
+fn is_only_pod(workload: &Workload, member: &Member) -> bool {
+    member.index == 1 && pod_sets(workload).contains(&PodSet::First)
 }
 
 /// The command that reads the log of a member or runs something in it; `None` for a command in a task.
-pub(super) fn access(
+pub(super) fn access_command(
     plan: &Plan,
     workload: &Workload,
     member: &Member,
@@ -169,19 +176,20 @@ pub(super) fn access(
     let kubectl = kubectl(plan, workload, &[]);
     let is_service = workload.kind == Kind::Service;
     let pod = match is_service {
-        true => reference(plan, workload, member),
+        true => pod_reference(plan, workload, member),
         false => format!("-l {}", label(workload)),
     };
     match access {
-        Access::Log { lines, follow } => {
-            Some(format!("{kubectl} logs {} {pod}", tail(lines, follow)))
-        }
+        Access::Log { lines, follow } => Some(format!(
+            "{kubectl} logs {} {pod}",
+            logs_options(lines, follow)
+        )),
         Access::Exec {
             argv: args,
             terminal,
         } => is_service.then(|| {
-            let args = shell::line(filled(plan, workload, member, args));
-            format!("{kubectl} exec {} {pod} -- {args}", input(terminal))
+            let args = shell::line(resolve_args(plan, workload, member, args));
+            format!("{kubectl} exec {} {pod} -- {args}", exec_options(terminal))
         }),
         // Fails if the node does not answer, or the container has not started.
         Access::Probe => is_service.then(|| format!("{kubectl} logs --tail 0 {pod}")),
@@ -199,10 +207,10 @@ fn label(workload: &Workload) -> String {
 }
 
 /// The word by which `kubectl` finds the pod of a member.
-fn reference(plan: &Plan, workload: &Workload, member: &Member) -> String {
-    let name = pod(workload, member);
+fn pod_reference(plan: &Plan, workload: &Workload, member: &Member) -> String {
+    let name = pod_name(workload, member);
     // The names of these pods are generated. A shell must run the command that finds the name, so it is not quoted as a word.
-    if member.of_host {
+    if member.is_host_bound {
         let (group, on_host) = (label(workload), format!("{HOST_FIELD}={}", member.host));
         let get = [
             "get",
@@ -216,8 +224,11 @@ fn reference(plan: &Plan, workload: &Workload, member: &Member) -> String {
         ];
         format!("\"$({})\"", kubectl(plan, workload, &get))
     } else if is_deployment(plan, workload) {
-        format!("\"$({})\"", script::call_instance(plan, "pod", &name, &[]))
-    } else if is_first(workload, member) {
+        format!(
+            "\"$({})\"",
+            script::instance_command(plan, "pod", &name, &[])
+        )
+    } else if is_only_pod(workload, member) {
         format!("deployment/{name}")
     } else {
         name
@@ -225,7 +236,7 @@ fn reference(plan: &Plan, workload: &Workload, member: &Member) -> String {
 }
 
 /// The lines that run a task again. `only` are the options that select what is applied.
-fn repeat(plan: &Plan, workload: &Workload, only: &[&str]) -> String {
+fn rerun_commands(plan: &Plan, workload: &Workload, only: &[&str]) -> String {
     let (group, path) = (label(workload), format!("generated/{}/k3s", plan.folder));
     let line = |args: &[&str]| kubectl(plan, workload, &[args, &["-l", group.as_str()]].concat());
     [
@@ -240,11 +251,11 @@ fn repeat(plan: &Plan, workload: &Workload, only: &[&str]) -> String {
 impl K3s {
     /// The lines that run a task again, and apply no manifest but its own.
     pub fn rerun(plan: &Plan, workload: &Workload) -> String {
-        repeat(plan, workload, &["-l", &label(workload)])
+        rerun_commands(plan, workload, &["-l", &label(workload)])
     }
 
     /// The command that ends the runs of a scheduled task that have not succeeded, and waits until their pods are gone.
-    pub fn end_runs(plan: &Plan, workload: &Workload) -> String {
+    pub fn end_runs_command(plan: &Plan, workload: &Workload) -> String {
         let unfinished = "--field-selector=status.successful=0";
         let delete = ["delete", "job", "--cascade=foreground", "--timeout=5m"];
         let group = label(workload);
@@ -253,20 +264,20 @@ impl K3s {
     }
 
     /// The command that forwards ports of a member to this machine, without the ports.
-    pub fn forward(plan: &Plan, workload: &Workload, member: &Member) -> String {
+    pub fn port_forward_command(plan: &Plan, workload: &Workload, member: &Member) -> String {
         let forward = kubectl(plan, workload, &["port-forward"]);
-        format!("{forward} {}", reference(plan, workload, member))
+        format!("{forward} {}", pod_reference(plan, workload, member))
     }
 
     /// The lines that abandon the runs of a scheduled task on a host that is down. The first one shows the host of each run.
-    pub fn give_up(plan: &Plan, workload: &Workload, host: &str) -> String {
+    pub fn abandon_runs_commands(plan: &Plan, workload: &Workload, host: &str) -> String {
         let runs = ["get", "pod", "-o", "wide", "-l", &label(workload)];
-        let (runs, taint) = (kubectl(plan, workload, &runs), script::OUT_OF_SERVICE);
+        let (runs, taint) = (kubectl(plan, workload, &runs), script::OUT_OF_SERVICE_TAINT);
         format!("{runs}\nkubectl taint node {host} {taint}")
     }
 
     /// The command that waits until every pod of a group is as described, and ready.
-    pub fn rolled_out(plan: &Plan, workload: &Workload) -> String {
+    pub fn wait_for_rollout_command(plan: &Plan, workload: &Workload) -> String {
         let space = namespace_of(plan.identity(), workload);
         format!(
             "kubectl -n {space} rollout status --timeout=15m daemonset,deployment,statefulset -l app.kubernetes.io/name={}",
@@ -276,14 +287,14 @@ impl K3s {
 }
 
 /// These words as the member reads them.
-pub(super) fn filled(
+pub(super) fn resolve_args(
     plan: &Plan,
     workload: &Workload,
     member: &Member,
     args: &[Text],
 ) -> Vec<String> {
-    let filler = LazyCell::new(|| SymbolResolver::of(plan));
+    let resolver = LazyCell::new(|| SymbolResolver::of(plan));
     let args = args.iter();
-    args.map(|word| word.resolve(|symbol| filler.in_file(workload, member, symbol)))
+    args.map(|word| word.resolve(|symbol| resolver.resolve_in_file(workload, member, symbol)))
         .collect()
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use crate::targets::k3s::pod::Template;
 
 /// `kubectl apply` repeats an object as JSON in an annotation, which holds at most 256 KiB.
-const LARGEST_APPLIED: usize = 230_000;
+const MAX_APPLIED_SIZE: usize = 230_000;
 
 /// The bytes of an entry of a ConfigMap in that JSON.
 fn applied_size((key, text): (&String, &String)) -> usize {
@@ -27,7 +27,7 @@ impl Template<'_> {
     /// The ConfigMaps that have the directory with this number, with their names and its data in them. There is at least one.
     pub(super) fn config_parts(&self, number: usize) -> Vec<(String, Data<'_>)> {
         let total: usize = self.data.iter().map(applied_size).sum();
-        let name = match number > 0 && total > LARGEST_APPLIED {
+        let name = match number > 0 && total > MAX_APPLIED_SIZE {
             true => format!("{}-config-{number}", self.workload.name),
             false => format!("{}-config", self.workload.name),
         };
@@ -36,7 +36,7 @@ impl Template<'_> {
         let mut used = 0;
         for (key, text) in self.data.iter().filter(|(key, _)| files.contains_key(*key)) {
             let size = applied_size((key, text));
-            if used > 0 && used + size > LARGEST_APPLIED {
+            if used > 0 && used + size > MAX_APPLIED_SIZE {
                 parts.push((format!("{name}-part-{}", parts.len() + 1), Data::new()));
                 used = 0;
             }

@@ -10,25 +10,25 @@ use crate::yaml::{Node, map, seq};
 pub(super) const PRIORITY: &str = "10000";
 
 /// The value of the annotation `pathmatcher`.
-pub(super) const MATCHER: &str = "PathRegexp";
+pub(super) const PATH_MATCHER: &str = "PathRegexp";
 
 fn of<'p>(plan: &'p Plan, name: &ServedName) -> &'p [DeniedPath] {
-    let details = plan.served.get(&name.name);
-    details.map_or(&[], |details| &details.denied)
+    let details = plan.served_details.get(&name.name);
+    details.map_or(&[], |details| &details.denied_paths)
 }
 
 /// The regular expressions for the refused paths of a name, in all their spellings.
-pub(super) fn paths(plan: &Plan, name: &ServedName) -> Vec<String> {
+pub(super) fn denied_path_patterns(plan: &Plan, name: &ServedName) -> Vec<String> {
     if name.routes.is_empty() {
         return Vec::new();
     }
     let denied = of(plan, name);
     let mut spellings = AmbiguousPaths::of([]);
     for path in denied {
-        spellings.deny(path);
+        spellings.add_denied_path(path);
     }
     let misspelled = spellings.refusals().into_iter().map(|one| one.pattern);
-    let all = [ambiguous_paths::dot_segments()].into_iter();
+    let all = [ambiguous_paths::dot_segment_pattern()].into_iter();
     let all = all.chain(DeniedPath::patterns(denied)).chain(misspelled);
     // Kubernetes wants each path to begin with a slash, which `{0}` takes back.
     all.map(|pattern| format!("/{{0}}(?i)^(?:{pattern})"))
@@ -42,8 +42,8 @@ pub(super) fn check(rule: &Rule, plan: &Plan, edge: &Edge, report: &mut Report) 
             let refusing = of(plan, name).iter().find_map(|denied| {
                 let (DeniedPath::Exact(path) | DeniedPath::Prefix(path)) = denied;
                 let is_exact = matches!(denied, DeniedPath::Exact(_));
-                let among = ambiguous_paths::ambiguous_routes(path, is_exact, &[&route.path]);
-                (!among.is_empty()).then_some(path)
+                let ambiguous = ambiguous_paths::ambiguous_routes(path, is_exact, &[&route.path]);
+                (!ambiguous.is_empty()).then_some(path)
             });
             report.extend(refusing.map(|path| {
                 let title = format!("`k3s` cannot refuse {path} and serve {}", route.path);
@@ -60,9 +60,9 @@ pub(super) fn check(rule: &Rule, plan: &Plan, edge: &Edge, report: &mut Report) 
 
 /// A middleware that answers 403, because no client has this address, and the name of its object.
 pub(super) fn middleware() -> (String, Node) {
-    let nobody = map([(
+    let deny_all = map([(
         "ipAllowList",
         map([("sourceRange", seq(["255.255.255.255/32"]))]),
     )]);
-    ("deny".to_owned(), nobody)
+    ("deny".to_owned(), deny_all)
 }

@@ -5,20 +5,22 @@
 use serde_json::Value;
 
 use crate::plan::Plan;
-use crate::targets::k3s::address::{is_deployment, pod};
-use crate::targets::k3s::fields::{MEMBER, int};
+use crate::targets::k3s::address::{is_deployment, pod_name};
+use crate::targets::k3s::fields::{MEMBER_LABEL, int};
 use crate::targets::k3s::host_reserves;
-use crate::targets::k3s::metadata::{of_group, selector};
+use crate::targets::k3s::metadata::{group_head, selector};
 use crate::targets::k3s::pod::Template;
 use crate::yaml::{Node, map};
 
 pub(super) fn deployment(plan: &Plan, template: &Template<'_>) -> Node {
     let workload = template.workload;
     // On full hosts, an old pod has to make room.
-    let unavailable = u64::from(!host_reserves::fits_one_more(plan, workload));
+    let unavailable = u64::from(!host_reserves::can_fit_extra_pod(plan, workload));
     let pace = map([("maxSurge", int(1)), ("maxUnavailable", int(unavailable))]);
     // The first new pod also waits for the migrations.
-    let awaited = plan.migrations().filter(|(own, _)| workload.awaits(own));
+    let awaited = plan
+        .migrations()
+        .filter(|(migrating_workload, _)| workload.awaits_migration_of(migrating_workload));
     let migrations: u64 = awaited.map(|(_, migration)| migration.seconds()).sum();
     let start = workload.start_timeout.map_or(0, |time| time.as_secs());
     let spec = map([("replicas", int(workload.members.len() as u64))])
@@ -29,12 +31,12 @@ pub(super) fn deployment(plan: &Plan, template: &Template<'_>) -> Node {
         )
         .with("selector", selector(plan, &workload.name))
         .with("template", template.node());
-    of_group("apps/v1", "Deployment", plan, workload).with("spec", spec)
+    group_head("apps/v1", "Deployment", plan, workload).with("spec", spec)
 }
 
 /// Labels the listed pods of Deployments with their members, in the order in which `instance.sh` counts them.
 pub fn number_pods(plan: &Plan, listed: &mut [Value]) {
-    let label = plan.identity().mark(MEMBER);
+    let label = plan.identity().kubernetes_label(MEMBER_LABEL);
     for group in plan
         .workloads
         .iter()
@@ -53,7 +55,7 @@ pub fn number_pods(plan: &Plan, listed: &mut [Value]) {
             ["creationTimestamp", "name"].map(|key| workload["metadata"][key].to_string())
         });
         for (workload, member) in pods.into_iter().zip(&group.members) {
-            workload["metadata"]["labels"][&label] = pod(group, member).into();
+            workload["metadata"]["labels"][&label] = pod_name(group, member).into();
         }
     }
 }

@@ -11,13 +11,13 @@ const PODS: &str = "pods -l k8s-app=kube-dns";
 
 impl K3s {
     /// The line that lists the Deployment and the pods of CoreDNS, as [`listed`](super::listed) reads them.
-    pub fn dns_state() -> String {
+    pub fn dns_state_command() -> String {
         format!("{KUBECTL} get deployments,{PODS} -o json")
     }
 
     /// The lines that give each of so many hosts a pod of CoreDNS. Kubernetes never moves a pod that runs, so the second one of a host
     /// is deleted.
-    pub fn spread_dns(hosts: usize) -> Vec<String> {
+    pub fn spread_dns_commands(hosts: usize) -> Vec<String> {
         let columns = "custom-columns=:.spec.nodeName,:.metadata.name";
         vec![
             format!("{KUBECTL} wait --for=create --timeout=5m {DEPLOYMENT}"),

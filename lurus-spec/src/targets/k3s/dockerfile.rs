@@ -11,28 +11,28 @@ pub(super) struct ImageBuild<'a> {
     pub(super) image: &'a Image,
     pub(super) text: &'a str,
     /// The workloads that run it, of which there is at least one.
-    pub(super) users: Vec<&'a Workload>,
+    pub(super) workloads: Vec<&'a Workload>,
 }
 
 impl ImageBuild<'_> {
     pub(super) fn folder(&self, plan: &Plan) -> String {
-        dockerfile::folder(plan, self.users[0])
+        dockerfile::folder(plan, self.workloads[0])
     }
 }
 
 pub(super) fn image_builds(plan: &Plan) -> Vec<ImageBuild<'_>> {
     let mut recipes: Vec<ImageBuild<'_>> = Vec::new();
     for workload in &plan.workloads {
-        let Some(build) = workload.to_build() else {
+        let Some(build) = workload.required_build() else {
             continue;
         };
         let mut known = recipes.iter_mut();
         match known.find(|dockerfile| dockerfile.image == &workload.image) {
-            Some(dockerfile) => dockerfile.users.push(workload),
+            Some(dockerfile) => dockerfile.workloads.push(workload),
             None => recipes.push(ImageBuild {
                 image: &workload.image,
                 text: &build.dockerfile,
-                users: vec![workload],
+                workloads: vec![workload],
             }),
         }
     }

@@ -19,14 +19,16 @@ use crate::literal::{DomainName, HostName, Name, Port};
 use crate::plan::{Access, Destination, Edge, Plan, Platform as _, PortName, Route, ServedName};
 use crate::report::{Origin, Report};
 use crate::targets::k3s::address::namespace;
-use crate::targets::k3s::fields::{certificate, int, on_hosts};
-use crate::targets::k3s::metadata::head;
-use crate::targets::k3s::traefik::{ANNOTATION, CONTROLLER, SPACE, serves_plaintext};
+use crate::targets::k3s::fields::{certificate_secret_name, host_selector, int};
+use crate::targets::k3s::metadata::object_head;
+use crate::targets::k3s::traefik::{
+    ANNOTATION_PREFIX, CONTROLLER, CONTROLLER_NAMESPACE, serves_plaintext,
+};
 use crate::targets::k3s::{K3s, acme, backend, denied, middleware};
-use crate::targets::numbers::seconds;
+use crate::targets::numbers::format_duration;
 use crate::yaml::{Node, map, seq};
 
-pub(super) const ONCE: Rule = Rule {
+pub(super) const SHARED_CONTROLLER_RULE: Rule = Rule {
     code: "L0930",
     ensures: "Ensure the K3S ingress controller can serve the names of every edge that it replaces.",
     explain: "\
@@ -39,10 +41,10 @@ Describe the name once, give all edges the same ports, or keep one of them there
 
     cluster.keep(&edge, \"k3s\");",
     source: "Kubernetes: Ingress; the entry points of Traefik in K3S, `web` and `websecure`",
-    check: Check::Planned(once),
+    check: Check::Planned(check_shared_controller),
 };
 
-pub(super) const ENDS: Rule = Rule {
+pub(super) const DESTINATION_RULE: Rule = Rule {
     code: "L0931",
     ensures: "Ensure the K3S ingress controller can route every request to a group of the cluster.",
     explain: "\
@@ -62,7 +64,7 @@ pub(super) fn objects(plan: &Plan) -> Vec<Node> {
     objects.extend(acme::solver_policy(plan));
     for edge in &plan.edges {
         for name in &edge.names {
-            let denied = denied::paths(plan, name);
+            let denied = denied::denied_path_patterns(plan, name);
             for is_tls in [true, false] {
                 objects.push(ingress(plan, edge, name, is_tls, &[]));
                 if !denied.is_empty() && (is_tls || serves_plaintext(edge)) {
@@ -77,21 +79,22 @@ pub(super) fn objects(plan: &Plan) -> Vec<Node> {
 /// A backend for a name that only redirects: an Ingress needs one, although no request reaches it.
 fn unused_backend(edge: &Edge) -> Option<Node> {
     let mut routes = edge.names.iter().flat_map(|name| &name.routes);
-    routes.find_map(backend::of)
+    routes.find_map(backend::route_backend)
 }
 
 /// The Ingress of a name for the HTTPS port, or for the HTTP port: that of its routes, or the one that refuses the `denied` paths.
 fn ingress(plan: &Plan, edge: &Edge, name: &ServedName, is_tls: bool, denied: &[String]) -> Node {
     let host = name.name.as_str();
-    let below = name.below.then(|| format!("*.{host}"));
+    let below = name.includes_subdomains.then(|| format!("*.{host}"));
     let hosts = || std::iter::once(host).chain(below.as_deref());
     let refuses = !denied.is_empty();
-    let ordered = acme::ordered_by(plan, name).filter(|_| is_tls && !refuses);
+    let ordered = acme::names_ordered_by(plan, name).filter(|_| is_tls && !refuses);
     let issuer = ordered.as_ref().map(|_| edge.component.as_str());
     let tls = map([("hosts", ordered.unwrap_or_else(|| seq(hosts())))])
-        .with("secretName", certificate(&name.certificate));
+        .with("secretName", certificate_secret_name(&name.certificate));
     let routes = name.routes.iter();
-    let routes = routes.filter_map(|route| Some((route.path.as_str(), backend::of(route)?)));
+    let routes =
+        routes.filter_map(|route| Some((route.path.as_str(), backend::route_backend(route)?)));
     let redirected = name.redirect.as_ref().and_then(|_| unused_backend(edge));
     let paths = routes.chain(redirected.map(|backend| ("/", backend)));
     let entry = |path: &str, kind: &str, backend: Node| {
@@ -106,7 +109,7 @@ fn ingress(plan: &Plan, edge: &Edge, name: &ServedName, is_tls: bool, denied: &[
         let paths = paths.map(|(path, backend)| entry(path, "Prefix", backend));
         (
             paths.collect(),
-            middleware::of(plan, edge, name, is_tls),
+            middleware::middlewares_for(plan, edge, name, is_tls),
             "",
         )
     };
@@ -117,7 +120,7 @@ fn ingress(plan: &Plan, edge: &Edge, name: &ServedName, is_tls: bool, denied: &[
     let spec = map([("ingressClassName", Node::str(CONTROLLER))])
         .with_some("tls", is_tls.then(|| seq([tls])))
         .with("rules", seq(rules));
-    let handled: Vec<String> = middlewares
+    let middleware_refs: Vec<String> = middlewares
         .into_iter()
         .map(|(name, _)| middleware::reference(plan, &name))
         .collect();
@@ -126,26 +129,29 @@ fn ingress(plan: &Plan, edge: &Edge, name: &ServedName, is_tls: bool, denied: &[
         false => (format!("{host}.plain"), "web"),
     };
     let annotations = map([
-        (format!("{ANNOTATION}.entrypoints"), entry_point),
-        (format!("{ANNOTATION}.middlewares"), &handled.join(",")),
+        (format!("{ANNOTATION_PREFIX}.entrypoints"), entry_point),
+        (
+            format!("{ANNOTATION_PREFIX}.middlewares"),
+            &middleware_refs.join(","),
+        ),
     ]);
-    let options = is_tls.then(|| middleware::reference(plan, middleware::OPTIONS));
+    let options = is_tls.then(|| middleware::reference(plan, middleware::OPTIONS_NAME));
     let annotations = annotations
-        .with_some(format!("{ANNOTATION}.tls"), is_tls.then_some("true"))
-        .with_some(format!("{ANNOTATION}.tls.options"), options)
+        .with_some(format!("{ANNOTATION_PREFIX}.tls"), is_tls.then_some("true"))
+        .with_some(format!("{ANNOTATION_PREFIX}.tls.options"), options)
         .with_some(
-            format!("{ANNOTATION}.priority"),
+            format!("{ANNOTATION_PREFIX}.priority"),
             refuses.then_some(denied::PRIORITY),
         )
         .with_some(
-            format!("{ANNOTATION}.pathmatcher"),
-            refuses.then_some(denied::MATCHER),
+            format!("{ANNOTATION_PREFIX}.pathmatcher"),
+            refuses.then_some(denied::PATH_MATCHER),
         )
         .with_some("cert-manager.io/issuer", issuer);
     let metadata = map([("name", object + suffix)])
         .with("namespace", namespace(plan.identity()))
         .with("annotations", annotations);
-    head("networking.k8s.io/v1", "Ingress", metadata).with("spec", spec)
+    object_head("networking.k8s.io/v1", "Ingress", metadata).with("spec", spec)
 }
 
 /// The hosts on which users reach the edge.
@@ -154,22 +160,25 @@ pub(super) fn hosts(plan: &Plan) -> BTreeSet<&HostName> {
 }
 
 /// The folder on each server from which K3S applies every file automatically, and again when a file changes.
-const APPLIED: &str = "var/lib/rancher/k3s/server/manifests";
+const AUTO_APPLY_FOLDER: &str = "var/lib/rancher/k3s/server/manifests";
 
 /// The settings of the controller, by the path on each server; empty if the description has no edge for it.
 pub(super) fn settings(plan: &Plan) -> Vec<(String, Vec<Node>)> {
     let Some(first) = plan.edges.first() else {
         return Vec::new();
     };
-    let values = Node::block(values(plan, first).to_yaml());
-    let metadata = map([("name", CONTROLLER), ("namespace", SPACE)]);
-    let chart = head("helm.cattle.io/v1", "HelmChartConfig", metadata)
+    let values = Node::block(chart_values(plan, first).to_yaml());
+    let metadata = map([("name", CONTROLLER), ("namespace", CONTROLLER_NAMESPACE)]);
+    let chart = object_head("helm.cattle.io/v1", "HelmChartConfig", metadata)
         .with("spec", map([("valuesContent", values)]));
-    vec![(format!("{APPLIED}/{CONTROLLER}-config.yaml"), vec![chart])]
+    vec![(
+        format!("{AUTO_APPLY_FOLDER}/{CONTROLLER}-config.yaml"),
+        vec![chart],
+    )]
 }
 
 /// The chart values that differ from the defaults. All edges of a checked plan have the ports and the proxies of the first.
-fn values(plan: &Plan, first: &Edge) -> Node {
+fn chart_values(plan: &Plan, first: &Edge) -> Node {
     let drains = plan.edges.iter().map(|edge| edge.drain);
     let drain = drains.max().unwrap_or(first.drain);
     let names = plan.edges.iter().flat_map(|edge| &edge.names);
@@ -178,10 +187,10 @@ fn values(plan: &Plan, first: &Edge) -> Node {
         .map(|route| route.idle_timeout)
         .max()
         .unwrap_or(drain);
-    let timeout = seconds(timeout);
-    let here = hosts(plan).into_iter().map(HostName::as_str);
+    let timeout = format_duration(timeout);
+    let edge_hosts = hosts(plan).into_iter().map(HostName::as_str);
     let required = "requiredDuringSchedulingIgnoredDuringExecution";
-    let affinity = map([(required, on_hosts(here))]);
+    let affinity = map([(required, host_selector(edge_hosts))]);
     let port = |port: Port| map([("exposedPort", port)]);
     let serving = ["websecure"]
         .into_iter()
@@ -191,10 +200,13 @@ fn values(plan: &Plan, first: &Edge) -> Node {
         [
             // The limit for a whole request with its body. The default of one minute would cut off longer uploads.
             format!("{transport}.respondingTimeouts.readTimeout={timeout}"),
-            format!("{transport}.lifeCycle.graceTimeOut={}", seconds(drain)),
+            format!(
+                "{transport}.lifeCycle.graceTimeOut={}",
+                format_duration(drain)
+            ),
         ]
     });
-    let arguments = timeouts.chain(trust(&first.access));
+    let arguments = timeouts.chain(trusted_proxy_args(&first.access));
     let grace = int(drain.as_millis().div_ceil(1000) + 5);
     let deployment = map([("kind", "DaemonSet")]).with("terminationGracePeriodSeconds", grace);
     let service = map([("externalTrafficPolicy", "Local")]);
@@ -208,7 +220,7 @@ fn values(plan: &Plan, first: &Edge) -> Node {
 }
 
 /// The arguments by which both entry points trust the proxies in front.
-fn trust(access: &Access) -> Vec<String> {
+fn trusted_proxy_args(access: &Access) -> Vec<String> {
     if access.proxies.is_empty() {
         return Vec::new();
     }
@@ -223,7 +235,7 @@ fn trust(access: &Access) -> Vec<String> {
 }
 
 /// Finds what one controller cannot serve for all edges: a name that two of them have, or conflicting ports.
-pub(super) fn once(plan: &Plan, report: &mut Report) {
+pub(super) fn check_shared_controller(plan: &Plan, report: &mut Report) {
     let target = K3s.name();
     let mut known: BTreeMap<&DomainName, (&Edge, &ServedName)> = BTreeMap::new();
     let edges = plan.edges.iter();
@@ -233,7 +245,7 @@ pub(super) fn once(plan: &Plan, report: &mut Report) {
         };
         let served = |edge: &Edge| format!("served by `{}`", edge.component);
         report.push(
-            ONCE.error(format!("two edges serve {} on `{target}`", name.name))
+            SHARED_CONTROLLER_RULE.error(format!("two edges serve {} on `{target}`", name.name))
                 .primary(named.origin.clone(), served(first))
                 .primary(name.origin.clone(), served(edge))
                 .note("on this target, a single edge serves all names")
@@ -246,7 +258,7 @@ pub(super) fn once(plan: &Plan, report: &mut Report) {
         return;
     };
     for edge in &plan.edges {
-        access(first, edge, report);
+        check_access(first, edge, report);
     }
     let ports = |edge: &Edge| (edge.http, edge.https);
     let uses = |edge: &Edge| format!("uses ports {} and {}", edge.http, edge.https);
@@ -254,7 +266,8 @@ pub(super) fn once(plan: &Plan, report: &mut Report) {
         let edge = &first.component;
         let title = format!("`{edge}` and `{what}` have conflicting ports on `{target}`");
         report.push(
-            ONCE.error(title)
+            SHARED_CONTROLLER_RULE
+                .error(title)
                 .primary(first.origin.clone(), uses(first))
                 .primary(origin.clone(), at)
                 .help("give all edges the same ports, and give other components different ports"),
@@ -281,23 +294,24 @@ pub(super) fn once(plan: &Plan, report: &mut Report) {
 }
 
 /// Finds proxies and restrictions that the controller cannot give to an edge.
-fn access(first: &Edge, edge: &Edge, report: &mut Report) {
+fn check_access(first: &Edge, edge: &Edge, report: &mut Report) {
     let (target, name, access) = (K3s.name(), &edge.component, &edge.access);
-    if trust(access) != trust(&first.access) {
+    if trusted_proxy_args(access) != trusted_proxy_args(&first.access) {
         report.push(
-            ONCE.error(format!(
-                "`{}` and `{name}` are behind different proxies on `{target}`",
-                first.component
-            ))
-            .primary(first.origin.clone(), "one edge")
-            .primary(edge.origin.clone(), "the other")
-            .note("on this target, a single edge serves all names")
-            .help("give both the same `.behind(…)` and `.proxy_protocol()`"),
+            SHARED_CONTROLLER_RULE
+                .error(format!(
+                    "`{}` and `{name}` are behind different proxies on `{target}`",
+                    first.component
+                ))
+                .primary(first.origin.clone(), "one edge")
+                .primary(edge.origin.clone(), "the other")
+                .note("on this target, a single edge serves all names")
+                .help("give both the same `.behind(…)` and `.proxy_protocol()`"),
         );
     }
     if access.proxy_protocol && !access.open_to.is_empty() {
         report.push(
-            ONCE.error(format!(
+            SHARED_CONTROLLER_RULE.error(format!(
                 "`{target}` cannot restrict who connects to `{name}` with the PROXY protocol"
             ))
             .primary(
@@ -313,7 +327,7 @@ fn access(first: &Edge, edge: &Edge, report: &mut Report) {
 }
 
 /// Finds redirects and sticky routes that an Ingress cannot express.
-fn inexpressible(edge: &Edge, report: &mut Report) {
+fn check_expressible(edge: &Edge, report: &mut Report) {
     let target = K3s.name();
     let keep = format!(
         "keep `{}` as a component with `cluster.keep(…)`",
@@ -322,17 +336,19 @@ fn inexpressible(edge: &Edge, report: &mut Report) {
     for name in &edge.names {
         if name.redirect.is_some() && unused_backend(edge).is_none() {
             report.push(
-                ENDS.error(format!(
-                    "`{target}` cannot serve an edge that only redirects"
-                ))
-                .primary(name.origin.clone(), "an Ingress needs a backend")
-                .help(format!("add this name to an edge with routes, or {keep}")),
+                DESTINATION_RULE
+                    .error(format!(
+                        "`{target}` cannot serve an edge that only redirects"
+                    ))
+                    .primary(name.origin.clone(), "an Ingress needs a backend")
+                    .help(format!("add this name to an edge with routes, or {keep}")),
             );
         }
         for route in name.routes.iter().filter(|route| route.sticky) {
             if matches!(&route.to, Destination::Group { port, .. } if port == Route::GRPC) {
                 report.push(
-                    ENDS.error(format!("gRPC routes cannot be sticky on `{target}`"))
+                    DESTINATION_RULE
+                        .error(format!("gRPC routes cannot be sticky on `{target}`"))
                         .primary(
                             route.origin.clone(),
                             "would need a cookie, which gRPC clients do not keep",
@@ -348,7 +364,7 @@ fn inexpressible(edge: &Edge, report: &mut Report) {
 pub(super) fn check_destinations(plan: &Plan, report: &mut Report) {
     let target = K3s.name();
     for edge in &plan.edges {
-        inexpressible(edge, report);
+        check_expressible(edge, report);
     }
     for name in plan.edges.iter().flat_map(|edge| &edge.names) {
         for route in &name.routes {
@@ -369,7 +385,9 @@ pub(super) fn check_destinations(plan: &Plan, report: &mut Report) {
             };
             let requests = format!("{}{}", name.name, route.path);
             let title = format!("requests for {requests} have no destination on `{target}`");
-            let finding = ENDS.error(title).primary(route.origin.clone(), why);
+            let finding = DESTINATION_RULE
+                .error(title)
+                .primary(route.origin.clone(), why);
             report.push(finding.help(help));
         }
     }
@@ -382,13 +400,13 @@ fn has_port(plan: &Plan, group: &Name, port: &PortName) -> bool {
 }
 
 /// Refuses options that the controller lacks, and warns of routes for assets, because the controller does not ask another pod after a 404.
-pub(super) fn assets(plan: &Plan, report: &mut Report) {
+pub(super) fn check_options_and_assets(plan: &Plan, report: &mut Report) {
     for edge in &plan.edges {
-        denied::check(&ENDS, plan, edge, report);
+        denied::check(&DESTINATION_RULE, plan, edge, report);
         if edge.access.trusts_headers() {
             let component = &edge.component;
             report.push(
-                ENDS.warning(format!("visitors can forge the beginning of `X-Forwarded-For` on `{}`", K3s.name()))
+                DESTINATION_RULE.warning(format!("visitors can forge the beginning of `X-Forwarded-For` on `{}`", K3s.name()))
                     .primary(edge.origin.clone(), "the ingress controller keeps the whole list of `.behind(…)`")
                     .help(format!(
                         "keep `{component}` as a component with `cluster.keep(…)`; or read the list from the right, and accept this warning"
@@ -396,13 +414,14 @@ pub(super) fn assets(plan: &Plan, report: &mut Report) {
             );
         }
         let names = edge.names.iter();
-        let details = names.filter_map(|name| plan.served.get(&name.name));
+        let details = names.filter_map(|name| plan.served_details.get(&name.name));
         for (option, origin) in details
             .clone()
             .flat_map(|details| &details.proxy_only_settings)
         {
             report.push(
-                ENDS.error(format!("`{}` does not support `.{option}`", K3s.name()))
+                DESTINATION_RULE
+                    .error(format!("`{}` does not support `.{option}`", K3s.name()))
                     .primary(origin.clone(), "the ingress controller would ignore it")
                     .help(format!(
                         "keep `{}` as a component with `cluster.keep(…)`",
@@ -412,18 +431,19 @@ pub(super) fn assets(plan: &Plan, report: &mut Report) {
         }
         for origin in details.flat_map(|details| &details.assets) {
             report.push(
-                ENDS.warning(format!(
-                    "assets can get a 404 during a release on `{}`",
-                    K3s.name()
-                ))
-                .primary(
-                    origin.clone(),
-                    "the ingress controller asks only one instance",
-                )
-                .help(format!(
-                    "keep `{}` as a component with `cluster.keep(…)`",
-                    edge.component
-                )),
+                DESTINATION_RULE
+                    .warning(format!(
+                        "assets can get a 404 during a release on `{}`",
+                        K3s.name()
+                    ))
+                    .primary(
+                        origin.clone(),
+                        "the ingress controller asks only one instance",
+                    )
+                    .help(format!(
+                        "keep `{}` as a component with `cluster.keep(…)`",
+                        edge.component
+                    )),
             );
         }
     }

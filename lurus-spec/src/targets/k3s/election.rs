@@ -7,8 +7,10 @@
 
 use crate::model::Identity;
 use crate::plan::{Election, Elections, Member, Plan, Role, RoleHolder, Workload};
-use crate::targets::k3s::address::{namespace, pod, service_of};
-use crate::targets::k3s::metadata::{POD_NAME, in_space, named_of_group, of_group, selected};
+use crate::targets::k3s::address::{namespace, pod_name, role_service};
+use crate::targets::k3s::metadata::{
+    POD_NAME_LABEL, group_head, head_in_namespace, named_group_head, selector_labels,
+};
 use crate::yaml::{Node, map, seq};
 
 /// The label by which members of one election find each other.
@@ -20,17 +22,17 @@ pub(super) const ROLE_LABEL: &str = "role";
 const INSTANCE_LABEL: &str = "app.kubernetes.io/instance";
 
 /// The namespace in which Kubernetes keeps the addresses of its own API, in the object [`API`].
-const API_SPACE: &str = "default";
+const API_NAMESPACE: &str = "default";
 const API: &str = "kubernetes";
 
 /// The settings that tell members where their election takes place.
-pub(super) fn elections(identity: Identity<'_>) -> Elections {
+pub(super) fn election_settings(identity: Identity<'_>) -> Elections {
     Elections {
         store: API,
-        space: namespace(identity),
-        scope_mark: identity.mark(SCOPE_LABEL),
-        role_mark: identity.mark(ROLE_LABEL),
-        marks: vec![(INSTANCE_LABEL, identity.cluster.to_string())],
+        namespace: namespace(identity),
+        scope_label: identity.kubernetes_label(SCOPE_LABEL),
+        role_label: identity.kubernetes_label(ROLE_LABEL),
+        labels: vec![(INSTANCE_LABEL, identity.cluster.to_string())],
     }
 }
 
@@ -47,7 +49,7 @@ pub(super) fn service_names(workload: &Workload) -> Vec<String> {
         election.records.iter().chain(lock)
     });
     roles
-        .map(|role| service_of(&workload.name, role))
+        .map(|role| role_service(&workload.name, role))
         .chain(records.cloned())
         .collect()
 }
@@ -58,7 +60,7 @@ pub(super) fn services(plan: &Plan, workload: &Workload) -> Vec<Node> {
     let mut specs: Vec<(String, Node)> = roles
         .map(|role| {
             (
-                service_of(&workload.name, role),
+                role_service(&workload.name, role),
                 role_service_spec(plan, workload, role),
             )
         })
@@ -69,7 +71,7 @@ pub(super) fn services(plan: &Plan, workload: &Workload) -> Vec<Node> {
         }
     }
     let service = |(name, spec): (String, Node)| {
-        named_of_group("v1", "Service", plan, workload, &name).with("spec", spec)
+        named_group_head("v1", "Service", plan, workload, &name).with("spec", spec)
     };
     specs.into_iter().map(service).collect()
 }
@@ -83,15 +85,20 @@ fn role_service_spec(plan: &Plan, workload: &Workload, role: &Role) -> Node {
         let port = map([("name", role.port.as_ref())]).with("port", number.clone());
         seq([port.with("targetPort", target)])
     };
-    let members = selected(plan, &workload.name);
+    let members = selector_labels(plan, &workload.name);
     let selector = match &role.holder {
         // No selector: the member that holds the lock writes its own address.
         RoleHolder::Lock(_) => return map([("ports", ports(number.clone()))]),
-        RoleHolder::By(name) => {
+        RoleHolder::Fixed(name) => {
             let holder = workload.members.iter().find(|member| &member.name == name);
-            members.with_some(POD_NAME, holder.map(|member| pod(workload, member)))
+            members.with_some(
+                POD_NAME_LABEL,
+                holder.map(|member| pod_name(workload, member)),
+            )
         }
-        RoleHolder::Following(word) => members.with(plan.identity().mark(ROLE_LABEL), *word),
+        RoleHolder::Followers(word) => {
+            members.with(plan.identity().kubernetes_label(ROLE_LABEL), *word)
+        }
         RoleHolder::All => members,
     };
     let target = Node::str(role.port.as_ref());
@@ -99,13 +106,16 @@ fn role_service_spec(plan: &Plan, workload: &Workload, role: &Role) -> Node {
 }
 
 /// The labels that members of an election carry besides those of their group.
-pub(super) fn marks(
+pub(super) fn election_labels(
     identity: Identity<'_>,
     election: &Election,
 ) -> impl Iterator<Item = (String, String)> {
-    let marks = election.marks.iter();
-    std::iter::once((identity.mark(SCOPE_LABEL), election.scope.clone()))
-        .chain(marks.map(|(key, value)| ((*key).to_owned(), value.clone())))
+    let extra_labels = election.labels.iter();
+    std::iter::once((
+        identity.kubernetes_label(SCOPE_LABEL),
+        election.scope.clone(),
+    ))
+    .chain(extra_labels.map(|(key, value)| ((*key).to_owned(), value.clone())))
 }
 
 /// The rights of the members of an election: to see each other and the objects of the election, to change these objects, and to
@@ -114,23 +124,25 @@ pub(super) fn rbac(plan: &Plan, workload: &Workload, election: &Election) -> Vec
     let space = namespace(plan.identity());
     let rule = |resource: &str, names: Vec<String>, verbs: &[&str]| {
         map([("apiGroups", seq([""])), ("resources", seq([resource]))])
-            .with_filled("resourceNames", seq(names))
+            .with_non_empty("resourceNames", seq(names))
             .with("verbs", seq(verbs.iter().copied()))
     };
-    let kept = std::iter::once(&election.lock).chain(&election.records);
-    let kept: Vec<String> = kept.cloned().collect();
+    let election_objects = std::iter::once(&election.lock).chain(&election.records);
+    let election_objects: Vec<String> = election_objects.cloned().collect();
     let pods = workload.members.iter();
-    let pods: Vec<String> = pods.map(|member: &Member| pod(workload, member)).collect();
+    let pods: Vec<String> = pods
+        .map(|member: &Member| pod_name(workload, member))
+        .collect();
     let other_workload = seq([
         // Kubernetes cannot limit `create`, `list` and `watch` to objects with certain names.
         rule("endpoints", Vec::new(), &["create", "list", "watch"]),
-        rule("endpoints", kept, &["get", "patch"]),
+        rule("endpoints", election_objects, &["get", "patch"]),
         rule("pods", Vec::new(), &["list", "watch"]),
         rule("pods", pods, &["patch"]),
     ]);
     let api = seq([rule("endpoints", vec![API.to_owned()], &["get"])]);
     let group = workload.name.as_str();
-    let elsewhere = format!("{space}-{group}");
+    let qualified_name = format!("{space}-{group}");
     let version = "rbac.authorization.k8s.io/v1";
     let bound = |object: Node, role: &str| {
         let role =
@@ -141,12 +153,21 @@ pub(super) fn rbac(plan: &Plan, workload: &Workload, election: &Election) -> Vec
             .with("roleRef", role)
             .with("subjects", seq([account]))
     };
-    let beside_api = |kind: &str| in_space(version, kind, API_SPACE, plan, workload, &elsewhere);
-    let binding = of_group(version, "RoleBinding", plan, workload);
+    let beside_api = |kind: &str| {
+        head_in_namespace(
+            version,
+            kind,
+            API_NAMESPACE,
+            plan,
+            workload,
+            &qualified_name,
+        )
+    };
+    let binding = group_head(version, "RoleBinding", plan, workload);
     vec![
-        of_group(version, "Role", plan, workload).with("rules", other_workload),
+        group_head(version, "Role", plan, workload).with("rules", other_workload),
         bound(binding, group),
         beside_api("Role").with("rules", api),
-        bound(beside_api("RoleBinding"), &elsewhere),
+        bound(beside_api("RoleBinding"), &qualified_name),
     ]
 }

@@ -34,7 +34,7 @@ const DEFAULT_PORTS: &[(&[&str], u16)] = &[
 ];
 
 /// The addresses in such files are for browsers and readers.
-const DOCUMENTS: &[&str] = &[".html", ".htm", ".css", ".svg", ".md"];
+const DOCUMENT_EXTENSIONS: &[&str] = &[".html", ".htm", ".css", ".svg", ".md"];
 
 /// Stands for an address of the cluster or a secret. No host name has it.
 const PLACEHOLDER: &str = "~";
@@ -55,22 +55,31 @@ pub(super) fn external_servers(service: &Workload) -> BTreeMap<Server, String> {
     for (name, text) in &env {
         let port = name.strip_suffix("HOST");
         let port = port.and_then(|stem| env.get(format!("{stem}PORT").as_str()));
-        let apart = port.and_then(|port| server(&format!("{text}:{port}"), None));
-        let bare = text.split(',').filter_map(|address| server(address, None));
-        let servers = in_urls(text).into_iter().chain(apart).chain(bare);
+        let with_separate_port =
+            port.and_then(|port| parse_server(&format!("{text}:{port}"), None));
+        let bare = text
+            .split(',')
+            .filter_map(|address| parse_server(address, None));
+        let servers = servers_in_urls(text)
+            .into_iter()
+            .chain(with_separate_port)
+            .chain(bare);
         add(servers.collect(), format!("the variable `{name}`"));
     }
     for word in &service.command {
-        add(in_urls(&plain(word)), "its command".to_owned());
+        add(servers_in_urls(&plain(word)), "its command".to_owned());
     }
     for file in service.config.iter().flat_map(|folder| &folder.files) {
-        add(in_file(file), format!("the file `{}`", file.name));
+        add(servers_in_file(file), format!("the file `{}`", file.name));
     }
     found
 }
 
-fn in_file(file: &ConfigFile) -> Vec<Server> {
-    if DOCUMENTS.iter().any(|end| file.name.ends_with(end)) {
+fn servers_in_file(file: &ConfigFile) -> Vec<Server> {
+    if DOCUMENT_EXTENSIONS
+        .iter()
+        .any(|end| file.name.ends_with(end))
+    {
         return Vec::new();
     }
     let mut text = String::new();
@@ -82,27 +91,27 @@ fn in_file(file: &ConfigFile) -> Vec<Server> {
             .any(|it| line.contains(it));
         !is_comment && !is_identifier
     });
-    settings.flat_map(in_urls).collect()
+    settings.flat_map(servers_in_urls).collect()
 }
 
 /// The servers of all URLs in a text. One URL may list several.
-fn in_urls(text: &str) -> Vec<Server> {
+fn servers_in_urls(text: &str) -> Vec<Server> {
     let urls = text.match_indices("://").flat_map(|(at, mark)| {
         let mut before = text[..at].rsplit(|c: char| !c.is_ascii_alphanumeric());
         let scheme = before.next().unwrap_or_default().to_ascii_lowercase();
         let mut defaults = DEFAULT_PORTS.iter();
         let default = defaults.find(|(schemes, _)| schemes.contains(&scheme.as_str()));
-        let ends = |c: char| c.is_whitespace() || "/?#\"'`<>;)]".contains(c);
-        let authority = text[at + mark.len()..].split(ends).next();
+        let is_delimiter = |c: char| c.is_whitespace() || "/?#\"'`<>;)]".contains(c);
+        let authority = text[at + mark.len()..].split(is_delimiter).next();
         let hosts = authority.and_then(|authority| authority.rsplit('@').next());
         let hosts = hosts.unwrap_or_default().split(',');
-        hosts.filter_map(move |host| server(host, default.map(|(_, port)| *port)))
+        hosts.filter_map(move |host| parse_server(host, default.map(|(_, port)| *port)))
     });
     urls.collect()
 }
 
 /// `host:port`, or a host with the default port. `None` for anything else, and for the pod itself.
-fn server(address: &str, default: Option<u16>) -> Option<Server> {
+fn parse_server(address: &str, default: Option<u16>) -> Option<Server> {
     let (host, port) = match address.trim().split_once(':') {
         Some((host, port)) => (host, port.parse().ok()?),
         None => (address, default?),
@@ -147,7 +156,7 @@ mod tests {
             ("s3://backups.example.net/a file:///etc/a.conf", ""),
             ("http://127.0.0.1:8000 http://localhost:80 http://~/v1", ""),
         ] {
-            let found = Vec::from_iter(in_urls(text).iter().map(Server::to_string));
+            let found = Vec::from_iter(servers_in_urls(text).iter().map(Server::to_string));
             assert_eq!(found.join(" "), expected, "{text}");
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::component::{Check, Rule};
 use crate::literal::Ip;
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::plan::{Plan, Workload};
 use crate::report::Report;
 use crate::targets::k3s::address;
@@ -21,7 +21,7 @@ nobody, and applications log one address for all users.
 take them from `traefik-config.yaml` in `k3s/bootstrap`. For a public address, set `node-external-ip` in
 `/etc/rancher/k3s/config.yaml.d/` of its host. Check the address in your application's log, and then accept the warning.",
     source: "K3S: ServiceLB; Kubernetes: preserving the client source IP",
-    check: Check::Planned(client_addresses),
+    check: Check::Planned(check_client_addresses),
 };
 
 pub(super) const OUTGOING_CALLS: Rule = Rule {
@@ -36,10 +36,10 @@ Name each server with its port, or accept the warning if the service does not ca
 
     .reaches(\"api.example.com\", 443).reaches(\"smtp.example.com\", 587)",
     source: "Kubernetes: NetworkPolicy",
-    check: Check::Planned(outgoing_calls),
+    check: Check::Planned(check_outgoing_calls),
 };
 
-fn client_addresses(plan: &Plan, report: &mut Report) {
+fn check_client_addresses(plan: &Plan, report: &mut Report) {
     for edge in &plan.edges {
         let mut hosts = edge.hosts.iter();
         let public = hosts.find(|host| !plan.inventory.bound_addresses(host).is_empty());
@@ -49,7 +49,7 @@ fn client_addresses(plan: &Plan, report: &mut Report) {
                 format!("Kubernetes does not know the public address of {host}"),
                 "set `node-external-ip` on each of its hosts",
             ),
-            None if needs_them && address::chosen_class(plan).is_some() => (
+            None if needs_them && address::configured_storage_class(plan).is_some() => (
                 "`.open_to(…)` and `.behind(…)` need them".to_owned(),
                 "unless `rollout` installs K3S, apply `traefik-config.yaml` of `k3s/bootstrap`",
             ),
@@ -70,7 +70,7 @@ fn client_addresses(plan: &Plan, report: &mut Report) {
     }
 }
 
-fn outgoing_calls(plan: &Plan, report: &mut Report) {
+fn check_outgoing_calls(plan: &Plan, report: &mut Report) {
     for service in plan
         .workloads
         .iter()
@@ -80,10 +80,13 @@ fn outgoing_calls(plan: &Plan, report: &mut Report) {
             continue;
         };
         let mut blocked = external_servers(service);
-        blocked.retain(|server, _| is_outside(plan, server) && !is_allowed(plan, service, server));
+        blocked.retain(|server, _| is_external(plan, server) && !is_allowed(plan, service, server));
         if !blocked.is_empty() {
             let title = match blocked.len() {
-                1 => format!("on `k3s`, `{name}` cannot call {}", listed(blocked.keys())),
+                1 => format!(
+                    "on `k3s`, `{name}` cannot call {}",
+                    format_list(blocked.keys())
+                ),
                 many => format!("on `k3s`, `{name}` cannot call {many} outside servers"),
             };
             let mut finding = OUTGOING_CALLS
@@ -111,7 +114,7 @@ fn outgoing_calls(plan: &Plan, report: &mut Report) {
 }
 
 /// Applications have the names that the edge serves for their links.
-fn is_outside(plan: &Plan, server: &Server) -> bool {
+fn is_external(plan: &Plan, server: &Server) -> bool {
     let mut served = plan.edges.iter().flat_map(|edge| &edge.names);
     !server.host.ends_with(super::address::DOMAIN)
         && served.all(|item| item.name.as_str() != server.host)

@@ -13,16 +13,16 @@ use crate::plan::{Member, Plan, Workload};
 use crate::report::Report;
 use crate::targets::k3s::monitor;
 use crate::targets::k3s::ranges::Ranges;
-use crate::targets::k3s::topology::{API_PORT, KUBELET, Nodes, STORE};
+use crate::targets::k3s::topology::{API_PORT, DATASTORE_PORTS, KUBELET_PORT, Nodes};
 use crate::targets::nftables::{AcceptRule, Callers, Ruleset, Sources, Traffic};
 
 /// The pod network between hosts, over UDP.
-const TUNNEL: Port = Port::constant(8472);
+const TUNNEL_PORT: Port = Port::constant(8472);
 
 /// Interfaces over which pods reach their own host, and other hosts if their own address is kept.
 const POD_INTERFACES: &[&str] = &["cni0", "flannel.1"];
 
-pub(super) const EXPOSED: Rule = Rule {
+pub(super) const EXPOSED_PORT_RULE: Rule = Rule {
     code: "L0942",
     ensures: "Ensure `open_ports` exposes no port of K3S itself.",
     explain: r"The firewall opens `open_ports` to everybody. K3S listens on 6443, 2379, 2380 and 10250 (TCP) and on 8472 (UDP). Whoever
@@ -30,20 +30,23 @@ reaches the last one can send packets into the pod network without any authentic
 
 Remove the port. The firewall already opens these ports to the other hosts, and the API to `.operators(…)`.",
     source: "https://docs.k3s.io/installation/requirements: inbound rules for K3s nodes",
-    check: Check::Planned(exposed),
+    check: Check::Planned(check_exposed_ports),
 };
 
-fn exposed(plan: &Plan, report: &mut Report) {
+fn check_exposed_ports(plan: &Plan, report: &mut Report) {
     for host in plan.inventory.hosts() {
         for set in &host.open_ports {
             let open = set.value;
             let is_taken = match open.udp {
-                true => open.port == TUNNEL,
-                false => [API_PORT, KUBELET].contains(&open.port) || STORE.contains(&open.port),
+                true => open.port == TUNNEL_PORT,
+                false => {
+                    [API_PORT, KUBELET_PORT].contains(&open.port)
+                        || DATASTORE_PORTS.contains(&open.port)
+                }
             };
             if is_taken {
                 report.push(
-                    EXPOSED
+                    EXPOSED_PORT_RULE
                         .error(format!("open port {open} of {} belongs to K3S", host.name))
                         .primary(set.origin.clone(), "would be open to everybody")
                         .help(
@@ -64,13 +67,13 @@ pub(super) fn render(plan: &Plan, nodes: &Nodes<'_>, host: &Host) -> String {
     let all = others(&mut nodes.all());
     let servers = others(&mut nodes.servers.iter().copied());
     let accept = |from: &Callers, traffic: Traffic| AcceptRule {
-        over: &[],
+        interfaces: &[],
         from: from.into(),
         to: None,
         traffic,
     };
     let from_pods = |to: Option<Ip>, port: Port| AcceptRule {
-        over: POD_INTERFACES,
+        interfaces: POD_INTERFACES,
         from: Sources::from(&Callers::From(BTreeSet::from([Ranges::of(
             &plan.inventory,
         )
@@ -83,53 +86,56 @@ pub(super) fn render(plan: &Plan, nodes: &Nodes<'_>, host: &Host) -> String {
     let mut sections = Vec::new();
     let mut section = |subject: &str, accepted: Vec<AcceptRule>| {
         // A filter does not accept an empty set.
-        let nobody = Sources::from(&Callers::From(BTreeSet::new()));
+        let no_sources = Sources::from(&Callers::From(BTreeSet::new()));
         let accepted: Vec<AcceptRule> = accepted
             .into_iter()
-            .filter(|accept| accept.from != nobody)
+            .filter(|accept| accept.from != no_sources)
             .collect();
         if !accepted.is_empty() {
             sections.push((subject.to_owned(), accepted));
         }
     };
     if nodes.is_server(host) {
-        let from = Callers::operators(&plan.operators).and(hosts.clone());
+        let from = Callers::operators(&plan.operators).union(hosts.clone());
         section(
             "the API of Kubernetes",
             vec![accept(&from, tcp(&[API_PORT])), from_pods(None, API_PORT)],
         );
         section(
             "the datastore of the K3S servers",
-            vec![accept(&Callers::hosts(servers), tcp(&STORE))],
+            vec![accept(&Callers::hosts(servers), tcp(&DATASTORE_PORTS))],
         );
     }
     section(
         "the kubelet",
-        vec![accept(&hosts, tcp(&[KUBELET])), from_pods(None, KUBELET)],
+        vec![
+            accept(&hosts, tcp(&[KUBELET_PORT])),
+            from_pods(None, KUBELET_PORT),
+        ],
     );
     section(
         "the pod network",
-        vec![accept(&hosts, Traffic::Udp(BTreeSet::from([TUNNEL])))],
+        vec![accept(&hosts, Traffic::Udp(BTreeSet::from([TUNNEL_PORT])))],
     );
-    for (workload, member) in of_host(plan, host) {
+    for (workload, member) in host_agents(plan, host) {
         let asked = plan
             .flows
             .iter()
             .filter(|flow| flow.to == workload.name)
             .map(|flow| &flow.port)
-            .chain(monitor::ports(plan, workload))
+            .chain(monitor::scraped_ports(plan, workload))
             .filter_map(|port| member.port(port));
         let to = Some(member.address);
         // Connections from pods of another host have the address of that host.
         let from = nodes.all().map(|(other, ip)| {
-            let there = other.address_on(&member.network);
-            Cidr::containing(there.map_or(ip, |address| address.ip), 32)
+            let peer_address = other.address_on(&member.network);
+            Cidr::containing(peer_address.map_or(ip, |address| address.ip), 32)
         });
         let from = Sources::from(&Callers::From(from.collect()));
         let ports: BTreeSet<Port> = asked.collect();
         let accepted = ports.iter().flat_map(|port| {
             let of_hosts = AcceptRule {
-                over: &[],
+                interfaces: &[],
                 from: from.clone(),
                 to: to.map(|ip| ip.addr().into()),
                 traffic: tcp(&[*port]),
@@ -142,18 +148,22 @@ pub(super) fn render(plan: &Plan, nodes: &Nodes<'_>, host: &Host) -> String {
         identity: plan.identity(),
         host,
         operators: &plan.operators,
-        others: "K3S and its pod network",
+        other_tables_owner: "K3S and its pod network",
         sections,
-        inside: None,
+        bridge_network: None,
     }
     .render()
 }
 
 /// The per-host agents of a host.
-fn of_host<'p>(plan: &'p Plan, host: &Host) -> impl Iterator<Item = (&'p Workload, &'p Member)> {
+fn host_agents<'p>(
+    plan: &'p Plan,
+    host: &Host,
+) -> impl Iterator<Item = (&'p Workload, &'p Member)> {
     plan.workloads.iter().flat_map(move |workload| {
         let members = workload.members.iter();
-        let here = members.filter(move |member| member.of_host && member.host == host.name);
-        here.map(move |member| (workload, member))
+        let local_agents =
+            members.filter(move |member| member.is_host_bound && member.host == host.name);
+        local_agents.map(move |member| (workload, member))
     })
 }

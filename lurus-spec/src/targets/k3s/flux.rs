@@ -5,12 +5,12 @@
 use crate::yaml::{Node, map, seq};
 
 /// The manifests that have to exist before any workload.
-const FIRST: [&str; 2] = ["namespace.yaml", "storage.yaml"];
+const PREREQUISITE_MANIFESTS: [&str; 2] = ["namespace.yaml", "storage.yaml"];
 
 /// The kustomization of each part, by its path.
-pub(super) fn parts(manifests: &[String]) -> [(&'static str, Node); 2] {
+pub(super) fn part_kustomizations(manifests: &[String]) -> [(&'static str, Node); 2] {
     let (first, rest): (Vec<_>, Vec<_>) =
-        (manifests.iter()).partition(|path| FIRST.contains(&path.as_str()));
+        (manifests.iter()).partition(|path| PREREQUISITE_MANIFESTS.contains(&path.as_str()));
     let above =
         |paths: Vec<&String>| kustomization(paths.iter().map(|path| format!("../../{path}")));
     [

@@ -10,9 +10,9 @@ use crate::plan::{Plan, Platform as _, Workload};
 use crate::report::Report;
 use crate::targets::k3s::K3s;
 use crate::targets::k3s::fields::bytes;
-use crate::targets::k3s::topology::{API_PORT, KUBELET, Nodes, STORE};
+use crate::targets::k3s::topology::{API_PORT, DATASTORE_PORTS, KUBELET_PORT, Nodes};
 
-pub(super) const PORTS: Rule = Rule {
+pub(super) const PORTS_RULE: Rule = Rule {
     code: "L0940",
     ensures: "Ensure members that use their host's network do not listen on a port of K3S.",
     explain: "\
@@ -23,10 +23,10 @@ between 6444 and 10259 of the loopback interface. If two programs want the same 
 Set another port on the component.",
     source: "https://docs.k3s.io/installation/requirements: inbound rules; kubelet, kube-proxy, kube-controller-manager and \
              kube-scheduler: their ports",
-    check: Check::Planned(ports),
+    check: Check::Planned(check_ports),
 };
 
-pub(super) const MEMORY: Rule = Rule {
+pub(super) const MEMORY_RULE: Rule = Rule {
     code: "L0941",
     ensures: "Ensure each host has enough memory for the limits of its members, for K3S and for the system.",
     explain: "\
@@ -37,25 +37,25 @@ neighbour. A pod that fits on no host waits forever.
 
 Lower a limit with `.memory(…)`, move a component to another host, or write the larger memory of the host in `spec/*.toml`.",
     source: "https://docs.k3s.io/reference/resource-profiling; Kubernetes: reserve compute resources for system daemons",
-    check: Check::Planned(memory),
+    check: Check::Planned(check_memory),
 };
 
 /// The memory that K3S needs on a server, including the store of the cluster.
-const SERVER: Size = Size::gib(2);
+const SERVER_MEMORY: Size = Size::gib(2);
 /// The memory that K3S needs on an agent.
-const AGENT: Size = Size::mib(512);
+const AGENT_MEMORY: Size = Size::mib(512);
 
 /// Ports of K3S and of the parts of Kubernetes in it, on servers or agents.
 const K3S_PORTS: [Port; 12] = [
-    STORE[0],
-    STORE[1],
+    DATASTORE_PORTS[0],
+    DATASTORE_PORTS[1],
     // The metrics of the store that the servers share.
     Port::constant(2381),
     API_PORT,
     Port::constant(6444),
     Port::constant(10248),
     Port::constant(10249),
-    KUBELET,
+    KUBELET_PORT,
     Port::constant(10256),
     Port::constant(10257),
     Port::constant(10258),
@@ -74,12 +74,16 @@ pub(super) fn kubelet_reserved(nodes: &Nodes<'_>, host: &Host) -> [String; 2] {
 
 /// The memory that K3S needs on a host.
 fn k3s_memory(nodes: &Nodes<'_>, host: &Host) -> Size {
-    if nodes.is_server(host) { SERVER } else { AGENT }
+    if nodes.is_server(host) {
+        SERVER_MEMORY
+    } else {
+        AGENT_MEMORY
+    }
 }
 
-fn ports(plan: &Plan, report: &mut Report) {
+fn check_ports(plan: &Plan, report: &mut Report) {
     let target = K3s.name();
-    for workload in plan.workloads.iter().filter(|group| group.is_of_hosts()) {
+    for workload in plan.workloads.iter().filter(|group| group.is_per_host()) {
         // All of its members listen on the same ports.
         let first = workload.members.iter().take(1);
         let ports = first.flat_map(|first| &first.ports);
@@ -87,14 +91,14 @@ fn ports(plan: &Plan, report: &mut Report) {
             let (name, number) = (&workload.name, port.port);
             let title = format!("`{name}` listens on port {number}, which `{target}` uses itself");
             let at = format!("port `{}` is on the network of its hosts", port.name);
-            let finding = PORTS.error(title).primary(port.origin.clone(), at);
+            let finding = PORTS_RULE.error(title).primary(port.origin.clone(), at);
             report.push(finding.help("set another port on the component"));
         }
     }
 }
 
 /// The sum of the memory limits of a host's members.
-fn limits(plan: &Plan, host: &HostName) -> Size {
+fn total_memory_limits(plan: &Plan, host: &HostName) -> Size {
     let members = plan.members().filter(|(_, member)| member.host == *host);
     members.fold(Size::of_bytes(0), |sum, (workload, _)| {
         sum.saturating_add(workload.resources.memory)
@@ -102,28 +106,28 @@ fn limits(plan: &Plan, host: &HostName) -> Size {
 }
 
 /// Whether each host of a group has the memory for one more of its pods.
-pub(super) fn fits_one_more(plan: &Plan, workload: &Workload) -> bool {
+pub(super) fn can_fit_extra_pod(plan: &Plan, workload: &Workload) -> bool {
     let Some(nodes) = Nodes::of(plan) else {
         return false;
     };
     let has_member = |host: &Host| workload.members.iter().any(|one| one.host == host.name);
     let mut hosts = nodes.all().filter(|(host, _)| has_member(host));
     hosts.all(|(host, _)| {
-        let taken = limits(plan, &host.name)
+        let used_memory = total_memory_limits(plan, &host.name)
             .saturating_add(k3s_memory(&nodes, host))
             .saturating_add(host.system_memory());
-        taken.saturating_add(workload.resources.memory) <= host.memory
+        used_memory.saturating_add(workload.resources.memory) <= host.memory
     })
 }
 
-fn memory(plan: &Plan, report: &mut Report) {
+fn check_memory(plan: &Plan, report: &mut Report) {
     let Some(nodes) = Nodes::of(plan) else {
         return;
     };
     for (host, _) in nodes.all() {
-        let members = limits(plan, &host.name);
-        let (kept, system) = (k3s_memory(&nodes, host), host.system_memory());
-        let needed = members.saturating_add(kept).saturating_add(system);
+        let members = total_memory_limits(plan, &host.name);
+        let (reserved, system) = (k3s_memory(&nodes, host), host.system_memory());
+        let needed = members.saturating_add(reserved).saturating_add(system);
         if needed <= host.memory {
             continue;
         }
@@ -133,11 +137,11 @@ fn memory(plan: &Plan, report: &mut Report) {
         let title = format!("{name} needs {missing} more memory on `{target}`");
         let at = format!("{name} has {}", host.memory);
         report.push(
-            MEMORY
+            MEMORY_RULE
                 .error(title)
                 .primary(host.memory_origin.clone(), at)
                 .note(format!(
-                    "the memory limits of its members add up to {members}, K3S needs {kept}, and the system needs {system}"
+                    "the memory limits of its members add up to {members}, K3S needs {reserved}, and the system needs {system}"
                 ))
                 .help("lower a limit with `.memory(…)`, or move a component to another host"),
         );

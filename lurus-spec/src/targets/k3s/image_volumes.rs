@@ -18,7 +18,7 @@ impl K3s {
         let member = members
             .next()
             .filter(|_| service.container.has_unknown_image)?;
-        let space = namespace_of(plan.identity(), service);
+        let namespace_name = namespace_of(plan.identity(), service);
         let (host, image) = (member.host.as_str(), service.image.to_string());
         let args = [
             "sudo",
@@ -27,13 +27,16 @@ impl K3s {
             SCRIPT,
             "sh",
             service.name.as_str(),
-            &space,
+            &namespace_name,
             &image,
         ];
         let line = shell::line(
             args.into_iter()
                 .chain(service.described_paths(plan, member)),
         );
-        Some((host, shell::remote(host, &line, shell::Terminal::None)))
+        Some((
+            host,
+            shell::remote_command(host, &line, shell::Terminal::None),
+        ))
     }
 }

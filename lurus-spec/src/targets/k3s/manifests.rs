@@ -18,7 +18,7 @@ pub fn group_manifests(path: &str) -> Option<[TreePath; 2]> {
 }
 
 /// The files that are applied as one with a manifest, in their order. Paths are below `generated/`.
-pub fn applied_together(tree: &FileTree, path: &str) -> Vec<String> {
+pub fn manifest_bundle(tree: &FileTree, path: &str) -> Vec<String> {
     match group_manifests(path) {
         Some(both) if tree.get(&both[0]).is_some() => both.map(|item| item.to_string()).into(),
         Some(_) | None => vec![path.to_owned()],

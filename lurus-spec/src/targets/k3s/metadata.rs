@@ -6,26 +6,26 @@ use crate::targets::k3s::address::{namespace, namespace_of};
 use crate::yaml::{Node, map};
 
 /// The label that names the pod of a StatefulSet.
-pub(super) const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
+pub(super) const POD_NAME_LABEL: &str = "statefulset.kubernetes.io/pod-name";
 
 /// The head of any object.
-pub(super) fn head(version: &str, kind: &str, metadata: Node) -> Node {
+pub(super) fn object_head(version: &str, kind: &str, metadata: Node) -> Node {
     map([("apiVersion", version), ("kind", kind)]).with("metadata", metadata)
 }
 
 /// The head of an object in the cluster's namespace that belongs to no group.
 pub(super) fn object(version: &str, kind: &str, plan: &Plan, name: &str) -> Node {
     let metadata = map([("name", name), ("namespace", &namespace(plan.identity()))]);
-    head(version, kind, metadata)
+    object_head(version, kind, metadata)
 }
 
 /// The head of the object that has the name of its group.
-pub(super) fn of_group(version: &str, kind: &str, plan: &Plan, workload: &Workload) -> Node {
-    named_of_group(version, kind, plan, workload, workload.name.as_str())
+pub(super) fn group_head(version: &str, kind: &str, plan: &Plan, workload: &Workload) -> Node {
+    named_group_head(version, kind, plan, workload, workload.name.as_str())
 }
 
 /// The head of an object of a group.
-pub(super) fn named_of_group(
+pub(super) fn named_group_head(
     version: &str,
     kind: &str,
     plan: &Plan,
@@ -33,11 +33,11 @@ pub(super) fn named_of_group(
     name: &str,
 ) -> Node {
     let space = namespace_of(plan.identity(), workload);
-    in_space(version, kind, &space, plan, workload, name)
+    head_in_namespace(version, kind, &space, plan, workload, name)
 }
 
 /// The head of an object of a group in the given namespace.
-pub(super) fn in_space(
+pub(super) fn head_in_namespace(
     version: &str,
     kind: &str,
     space: &str,
@@ -47,15 +47,15 @@ pub(super) fn in_space(
 ) -> Node {
     let metadata =
         map([("name", name), ("namespace", space)]).with("labels", labels(plan, workload));
-    head(version, kind, metadata)
+    object_head(version, kind, metadata)
 }
 
 pub(super) fn selector(plan: &Plan, group: &Name) -> Node {
-    map([("matchLabels", selected(plan, group))])
+    map([("matchLabels", selector_labels(plan, group))])
 }
 
 /// The labels that select the pods of a group. Kubernetes does not allow a change of them.
-pub(super) fn selected(plan: &Plan, group: &Name) -> Node {
+pub(super) fn selector_labels(plan: &Plan, group: &Name) -> Node {
     map([
         ("app.kubernetes.io/name", group.as_str()),
         ("app.kubernetes.io/instance", plan.cluster.as_str()),
@@ -63,14 +63,17 @@ pub(super) fn selected(plan: &Plan, group: &Name) -> Node {
 }
 
 pub(super) fn labels(plan: &Plan, workload: &Workload) -> Node {
-    selected(plan, &workload.name)
+    selector_labels(plan, &workload.name)
         .with("app.kubernetes.io/component", workload.component.as_str())
         .with("app.kubernetes.io/part-of", workload.stack.as_str())
-        .with("app.kubernetes.io/managed-by", plan.identity().word())
+        .with(
+            "app.kubernetes.io/managed-by",
+            plan.identity().label_prefix(),
+        )
 }
 
 /// Sets some of an object's `labels` or `annotations`.
-pub(super) fn set(object: &mut Node, section: &str, values: &[(&str, &str)]) {
+pub(super) fn set_metadata(object: &mut Node, section: &str, values: &[(&str, &str)]) {
     let section = entry(entry(object, "metadata"), section);
     for (key, value) in values {
         *entry(section, key) = Node::str(*value);

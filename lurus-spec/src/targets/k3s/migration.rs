@@ -7,11 +7,13 @@ use serde::Serialize;
 
 use crate::file_tree::{digest, header};
 use crate::plan::{Kind, Migration, Plan, SharedVolume, Workload};
-use crate::targets::k3s::address::{chosen_class, namespace, of_migration, pod};
+use crate::targets::k3s::address::{
+    configured_storage_class, migration_object_name, namespace, pod_name,
+};
 use crate::targets::k3s::metadata::{self, object};
 use crate::targets::k3s::part::PodSet;
 use crate::targets::k3s::pod::Template;
-use crate::targets::k3s::storage::claimed;
+use crate::targets::k3s::storage::claim_template_spec;
 use crate::targets::k3s::symbols::SymbolResolver;
 use crate::targets::k3s::{K3s, login, migration_gate, network, ownership};
 use crate::targets::migration::{MIGRATION, script};
@@ -41,17 +43,17 @@ struct Claim {
 
 /// The name of the Job, and the objects of the manifest.
 pub(super) fn objects(
-    filler: &SymbolResolver<'_>,
+    resolver: &SymbolResolver<'_>,
     workload: &Workload,
     migration: &Migration,
 ) -> (String, Vec<Node>) {
-    let (plan, name) = (filler.plan, of_migration(workload));
-    let mark = plan.identity().mark(MIGRATION);
+    let (plan, name) = (resolver.plan, migration_object_name(workload));
+    let mark = plan.identity().kubernetes_label(MIGRATION);
     let labels = map([(mark.clone(), workload.name.as_str())]);
     let task = as_task(workload, migration);
     let template = Template {
         is_migration: true,
-        ..Template::of(filler, &task, PodSet::All)
+        ..Template::of(resolver, &task, PodSet::All)
     };
     let files = template.data.iter();
     let files = map(files.map(|(key, text)| (key.clone(), Node::block(text.as_str()))));
@@ -64,8 +66,8 @@ pub(super) fn objects(
         &release[..8]
     );
 
-    let mut config = object("v1", "ConfigMap", plan, &name).with_filled("data", files);
-    metadata::set(&mut config, "annotations", &[("current-job", &job)]);
+    let mut config = object("v1", "ConfigMap", plan, &name).with_non_empty("data", files);
+    metadata::set_metadata(&mut config, "annotations", &[("current-job", &job)]);
     let account = object("v1", "ServiceAccount", plan, &name)
         .with("automountServiceAccountToken", false)
         .with_some("imagePullSecrets", login::pull_secrets(plan, workload));
@@ -84,10 +86,10 @@ pub(super) fn objects(
     let spec = map([("backoffLimit", Node::Int(0)), ("template", pods)]);
     // It is the record that this release has migrated, which a revert needs. Pruning would also stop it while it runs.
     let mut run = object("batch/v1", "Job", plan, &job).with("spec", spec);
-    metadata::set(&mut run, "annotations", &ownership::NEVER_PRUNED);
+    metadata::set_metadata(&mut run, "annotations", &ownership::NEVER_PRUNED);
     objects.push(run);
     for object in &mut objects {
-        metadata::set(object, "labels", &[(&mark, workload.name.as_str())]);
+        metadata::set_metadata(object, "labels", &[(&mark, workload.name.as_str())]);
     }
     (job, objects)
 }
@@ -103,11 +105,14 @@ pub(super) fn script_text(
     let first = workload
         .members
         .first()
-        .filter(|_| chosen_class(plan).is_none());
+        .filter(|_| configured_storage_class(plan).is_none());
     let claims = workload.volumes.iter().filter_map(|volume| {
-        let name = format!("{}-{}", volume.name, pod(workload, first?));
+        let name = format!("{}-{}", volume.name, pod_name(workload, first?));
         let claim = object("v1", "PersistentVolumeClaim", plan, &name);
-        let text = documents(&header, &[claim.with("spec", claimed(plan, volume))]);
+        let text = documents(
+            &header,
+            &[claim.with("spec", claim_template_spec(plan, volume))],
+        );
         Some(Claim { name, text })
     });
     let values = Script {
@@ -115,7 +120,7 @@ pub(super) fn script_text(
         space: namespace(plan.identity()),
         service: workload.name.to_string(),
         job: job.to_owned(),
-        config_map: of_migration(workload),
+        config_map: migration_object_name(workload),
         timeout: migration.timeout.to_string(),
         header,
     };
@@ -138,27 +143,27 @@ fn as_task(workload: &Workload, migration: &Migration) -> Workload {
             .chain(workload.shared_volumes.iter().cloned())
             .collect(),
         health: None,
-        ready: None,
+        readiness: None,
         gate: None,
-        live: None,
+        liveness: None,
         ..workload.clone()
     }
 }
 
 /// The command that lets the pods of a release start without its migration.
 pub fn skip_migration(plan: &Plan, workload: &Workload) -> String {
-    format!("{} --skip", call(plan, workload))
+    format!("{} --skip", script_command(plan, workload))
 }
 
-fn call(plan: &Plan, workload: &Workload) -> String {
+fn script_command(plan: &Plan, workload: &Workload) -> String {
     let path = format!("generated/{}/k3s/{}", plan.folder, script(workload));
     shell::line(["sh", &path])
 }
 
 impl K3s {
     /// The command with which a rollout runs the migration of a workload.
-    pub fn migrate(plan: &Plan, workload: &Workload) -> String {
-        format!("{} --once", call(plan, workload))
+    pub fn migration_command(plan: &Plan, workload: &Workload) -> String {
+        format!("{} --once", script_command(plan, workload))
     }
 }
 

@@ -78,8 +78,8 @@ use crate::targets::k3s::ranges::Ranges;
 use crate::targets::{Access, Names, PersistentVolumes, RunbookStep, SecretCopies, Target};
 
 pub use node::Node;
-pub use read::{Objects, objects};
-pub use state::{ProvidedSecret, listed, versions};
+pub use read::{Objects, parse_objects};
+pub use state::{ProvidedSecret, parse_diff, parse_object_list};
 
 /// A cluster of K3S.
 #[derive(Clone, Copy, Debug)]
@@ -90,17 +90,17 @@ impl Platform for K3s {
         "k3s"
     }
 
-    fn is_for_all(&self) -> bool {
+    fn is_always_generated(&self) -> bool {
         false
     }
 
     fn address(&self, cluster: Identity<'_>, group: &Name, member: &Member) -> String {
-        address::of_member(cluster, group, member)
+        address::member_address(cluster, group, member)
     }
 
     /// A pod has any free address of the pod network. Network policies decide which pods may really connect.
     fn source(&self, inventory: &Inventory, member: &Member, network: &Name) -> Cidr {
-        if member.of_host {
+        if member.is_host_bound {
             return Hosts.source(inventory, member, network);
         }
         Ranges::of(inventory).pods
@@ -117,12 +117,12 @@ impl Platform for K3s {
     }
 
     fn role_address(&self, cluster: Identity<'_>, group: &Name, role: &Role) -> Option<String> {
-        let service = address::service_of(group, role);
-        Some(address::of_service(cluster, &service))
+        let service = address::role_service(group, role);
+        Some(address::service_fqdn(cluster, &service))
     }
 
     fn elections(&self, cluster: Identity<'_>) -> Option<Elections> {
-        Some(election::elections(cluster))
+        Some(election::election_settings(cluster))
     }
 
     fn has_member_network(&self) -> bool {
@@ -174,27 +174,27 @@ impl Target for K3s {
         start::start(plan)
     }
 
-    fn command(&self, plan: &Plan, member: &Member, act: &MemberAction) -> Option<String> {
+    fn command(&self, plan: &Plan, member: &Member, action: &MemberAction) -> Option<String> {
         let (workload, member) = plan.member(&member.name)?;
-        command::command(plan, workload, member, act)
+        command::command(plan, workload, member, action)
     }
 
     fn access(&self, plan: &Plan, member: &Member, access: Access<'_>) -> Option<String> {
         let (workload, member) = plan.member(&member.name)?;
-        command::access(plan, workload, member, access)
+        command::access_command(plan, workload, member, access)
     }
 
     fn query_command(&self, plan: &Plan, member: &Member, args: &[Text]) -> Option<String> {
         let (workload, member) = plan.member(&member.name)?;
-        let args = command::filled(plan, workload, member, args);
+        let args = command::resolve_args(plan, workload, member, args);
         command::command(plan, workload, member, &MemberAction::Run(args))
     }
 
     fn upgrades(&self) -> &'static [Upgrade] {
         &[Upgrade {
             image: topology::IMAGE,
-            mark: "",
-            step: VersionStep::NextMinor,
+            version_prefix: "",
+            max_step: VersionStep::NextMinor,
             instead: "Kubernetes servers cannot skip a minor version or go back: pin each version in turn, and update all \
              servers before the next one",
         }]
@@ -215,7 +215,7 @@ impl Target for K3s {
     fn check(&self, plan: &Plan) -> Report {
         let mut report = super::check_rules(self.rules(), plan);
         restricted::check(plan, &mut report);
-        edge::assets(plan, &mut report);
+        edge::check_options_and_assets(plan, &mut report);
         report
     }
 

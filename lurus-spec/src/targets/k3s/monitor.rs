@@ -4,18 +4,18 @@
 //! about tasks. It gives series the labels that the rules of the cluster use.
 
 use crate::plan::{Kind, Member, Plan, PortName, Scrape, ScrapeSubject, Workload};
-use crate::targets::k3s::address::{namespace_of, of_member, pod};
-use crate::targets::k3s::metadata::{named_of_group, of_group, selector};
-use crate::targets::k3s::tls::{is_tls, verification};
+use crate::targets::k3s::address::{member_address, namespace_of, pod_name};
+use crate::targets::k3s::metadata::{group_head, named_group_head, selector};
+use crate::targets::k3s::tls::{is_tls, scrape_tls_config};
 use crate::yaml::{Node, map, seq};
 
 /// The version of the collector's objects.
-const VERSION: &str = "monitoring.coreos.com/v1";
+const API_VERSION: &str = "monitoring.coreos.com/v1";
 
 /// Labels of a pod that the collector knows.
-const POD: &str = "__meta_kubernetes_pod_name";
+const POD_LABEL: &str = "__meta_kubernetes_pod_name";
 const HOST: &str = "__meta_kubernetes_pod_node_name";
-const NUMBER: &str = "__meta_kubernetes_pod_label_apps_kubernetes_io_pod_index";
+const POD_NUMBER_LABEL: &str = "__meta_kubernetes_pod_label_apps_kubernetes_io_pod_index";
 
 /// A PodMonitor for each job whose metrics the members of a workload serve.
 pub(super) fn monitors(plan: &Plan, workload: &Workload) -> Vec<Node> {
@@ -27,13 +27,13 @@ pub(super) fn monitors(plan: &Plan, workload: &Workload) -> Vec<Node> {
         let spec = map([("selector", selector(plan, &workload.name))])
             .with("podMetricsEndpoints", seq(endpoints));
         let job = scrape.job.as_str();
-        named_of_group(VERSION, "PodMonitor", plan, workload, job).with("spec", spec)
+        named_group_head(API_VERSION, "PodMonitor", plan, workload, job).with("spec", spec)
     });
     monitors.collect()
 }
 
 /// The alerts about a scheduled task. The collector has metrics about its jobs without further settings.
-pub(super) fn rules(plan: &Plan, workload: &Workload) -> Option<Node> {
+pub(super) fn task_alert_rules(plan: &Plan, workload: &Workload) -> Option<Node> {
     let Kind::Scheduled(runs) = &workload.kind else {
         return None;
     };
@@ -72,12 +72,12 @@ pub(super) fn rules(plan: &Plan, workload: &Workload) -> Option<Node> {
         ),
     ];
     let group = map([("name", Node::str(name.as_str())), ("rules", seq(rules))]);
-    let object = of_group(VERSION, "PrometheusRule", plan, workload);
+    let object = group_head(API_VERSION, "PrometheusRule", plan, workload);
     Some(object.with("spec", map([("groups", seq([group]))])))
 }
 
 /// The ports of a workload that collectors scrape.
-pub(super) fn ports<'p>(
+pub(super) fn scraped_ports<'p>(
     plan: &'p Plan,
     workload: &'p Workload,
 ) -> impl Iterator<Item = &'p PortName> {
@@ -102,9 +102,12 @@ fn endpoints(plan: &Plan, workload: &Workload, scrape: &Scrape) -> Vec<Node> {
         let is_tls = is_tls(workload, &scrape.port);
         map([("port", scrape.port.as_ref())])
             .with_some("scheme", is_tls.then_some("https"))
-            .with_some("tlsConfig", is_tls.then(|| verification(plan, workload)))
+            .with_some(
+                "tlsConfig",
+                is_tls.then(|| scrape_tls_config(plan, workload)),
+            )
             .with("path", scrape.path)
-            .with_filled("params", map(parameters))
+            .with_non_empty("params", map(parameters))
             .with("relabelings", seq(std::iter::once(job).chain(labels)))
     };
     let from = |label: &str, replacement: String| {
@@ -112,29 +115,32 @@ fn endpoints(plan: &Plan, workload: &Workload, scrape: &Scrape) -> Vec<Node> {
             .with("targetLabel", "instance")
             .with("replacement", replacement)
     };
-    match &scrape.about {
-        ScrapeSubject::Itself if workload.is_of_hosts() => {
+    match &scrape.subject {
+        ScrapeSubject::Itself if workload.is_per_host() => {
             let host = map([("sourceLabels", seq([HOST]))]).with("targetLabel", "host");
             let instance = from(HOST, format!("{}-$1", workload.name));
             vec![endpoint(None, vec![instance, host])]
         }
-        ScrapeSubject::Itself => vec![endpoint(None, vec![from(POD, "$1".to_owned())])],
+        ScrapeSubject::Itself => vec![endpoint(None, vec![from(POD_LABEL, "$1".to_owned())])],
         ScrapeSubject::Colocated(other) => {
-            vec![endpoint(None, vec![from(NUMBER, format!("{other}-$1"))])]
+            vec![endpoint(
+                None,
+                vec![from(POD_NUMBER_LABEL, format!("{other}-$1"))],
+            )]
         }
         ScrapeSubject::Probed {
             group,
             port,
             scheme,
         } => {
-            let asked = plan.workload(group).into_iter();
-            let members = asked.flat_map(|asked| &asked.members);
+            let queried = plan.workload(group).into_iter();
+            let members = queried.flat_map(|queried| &queried.members);
             members
                 .map(|member| {
                     let number = member.port(port).map_or(0, |port| port.get());
-                    let address = of_member(plan.identity(), group, member);
+                    let address = member_address(plan.identity(), group, member);
                     let target = format!("{scheme}{address}:{number}");
-                    let one = map([("sourceLabels", seq([POD]))])
+                    let one = map([("sourceLabels", seq([POD_LABEL]))])
                         .with("regex", querying_pod(workload, member))
                         .with("action", "keep");
                     let instance = map([("targetLabel", "instance")])
@@ -147,9 +153,9 @@ fn endpoints(plan: &Plan, workload: &Workload, scrape: &Scrape) -> Vec<Node> {
 }
 
 /// The pod that queries a member: the one on its host, or the first.
-fn querying_pod(workload: &Workload, asked: &Member) -> String {
+fn querying_pod(workload: &Workload, queried: &Member) -> String {
     let mut members = workload.members.iter();
-    let colocated = members.find(|member| member.host == asked.host);
+    let colocated = members.find(|member| member.host == queried.host);
     let asks = colocated.or_else(|| workload.members.first());
-    asks.map_or_default(|member| pod(workload, member))
+    asks.map_or_default(|member| pod_name(workload, member))
 }

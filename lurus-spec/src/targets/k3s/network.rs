@@ -9,21 +9,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::literal::{Cidr, Name, Port};
 use crate::plan::{Edge, Plan, PortName, Workload};
 use crate::targets::k3s::address;
-use crate::targets::k3s::fields::sockets;
-use crate::targets::k3s::metadata::{object, of_group, selector};
+use crate::targets::k3s::fields::pod_ports;
+use crate::targets::k3s::metadata::{group_head, object, selector};
 use crate::targets::k3s::topology::{API_PORT, Nodes};
-use crate::targets::k3s::traefik::{self, CONTROLLER, SPACE};
+use crate::targets::k3s::traefik::{self, CONTROLLER, CONTROLLER_NAMESPACE};
 use crate::targets::k3s::{migration_gate, monitor};
 use crate::yaml::{Node, map, seq};
 
 /// The policies for all pods: they allow no connections except to the DNS server.
-pub(super) fn of_all(plan: &Plan) -> Vec<Node> {
+pub(super) fn default_policies(plan: &Plan) -> Vec<Node> {
     let everyone = Node::empty_map();
     let nothing =
         map([("podSelector", everyone.clone())]).with("policyTypes", seq(["Ingress", "Egress"]));
-    let name_service = pods_in("kube-system", "k8s-app", "kube-dns");
-    let ports = ["UDP", "TCP"].map(|protocol| open(Some(protocol), 53));
-    let ask = map([("to", seq([name_service])), ("ports", seq(ports))]);
+    let dns = pods_in("kube-system", "k8s-app", "kube-dns");
+    let ports = ["UDP", "TCP"].map(|protocol| policy_port(Some(protocol), 53));
+    let ask = map([("to", seq([dns])), ("ports", seq(ports))]);
     let names = map([("podSelector", everyone)])
         .with("policyTypes", seq(["Egress"]))
         .with("egress", seq([ask]));
@@ -39,20 +39,25 @@ pub(super) fn of_all(plan: &Plan) -> Vec<Node> {
 /// The policy of one group. `None` for per-host agents: policies do not apply to the host's network, where the packet filter of
 /// the host decides.
 pub(super) fn policy(plan: &Plan, workload: &Workload) -> Option<Node> {
-    if workload.is_of_hosts() {
+    if workload.is_per_host() {
         return None;
     }
     let group_name = &workload.name;
-    let mut arriving: BTreeMap<BTreeSet<&PortName>, Vec<&Name>> = BTreeMap::new();
+    let mut inbound: BTreeMap<BTreeSet<&PortName>, Vec<&Name>> = BTreeMap::new();
     let flows = plan.flows.iter().filter(|flow| &flow.to == group_name);
-    for (from, ports) in grouped(flows.map(|flow| (&flow.from, &flow.port))) {
-        arriving.entry(ports).or_default().push(from);
+    for (from, ports) in ports_by_group(flows.map(|flow| (&flow.from, &flow.port))) {
+        inbound.entry(ports).or_default().push(from);
     }
     let peer = |group: &Name| map([("podSelector", selector(plan, group))]);
     let peers = |groups: Vec<&Name>| seq(groups.into_iter().map(peer));
-    let mut ingress: Vec<Node> = arriving
+    let mut ingress: Vec<Node> = inbound
         .into_iter()
-        .map(|(ports, from)| map([("from", peers(from)), ("ports", named(workload, &ports))]))
+        .map(|(ports, from)| {
+            map([
+                ("from", peers(from)),
+                ("ports", ports_by_name(workload, &ports)),
+            ])
+        })
         .collect();
     // The Service of type LoadBalancer decides who may connect from outside. Here, all these clients may seem to be a pod of
     // K3S.
@@ -62,26 +67,26 @@ pub(super) fn policy(plan: &Plan, workload: &Workload) -> Option<Node> {
         .filter(|opening| &opening.group == group_name);
     let opened: BTreeSet<&PortName> = openings.map(|opening| &opening.port).collect();
     if !opened.is_empty() {
-        ingress.push(map([("ports", named(workload, &opened))]));
+        ingress.push(map([("ports", ports_by_name(workload, &opened))]));
     }
-    let mut let_in = |from: Node, ports: BTreeSet<&PortName>| {
+    let mut allow_ingress = |from: Node, ports: BTreeSet<&PortName>| {
         if !ports.is_empty() {
-            let ports = named(workload, &ports);
+            let ports = ports_by_name(workload, &ports);
             ingress.push(map([("from", seq([from])), ("ports", ports)]));
         }
     };
     if let Some(space) = &plan.collectors {
-        let ports = monitor::ports(plan, workload).collect();
-        let_in(namespace(space.as_str()), ports);
+        let ports = monitor::scraped_ports(plan, workload).collect();
+        allow_ingress(namespace(space.as_str()), ports);
     }
     let routed = plan.edges.iter().flat_map(Edge::groups);
     let routed = routed.filter(|(group, _)| *group == group_name);
-    let_in(caller(), routed.map(|(_, port)| port).collect());
+    allow_ingress(controller_peer(), routed.map(|(_, port)| port).collect());
     let spec = map([("podSelector", selector(plan, group_name))])
         .with("policyTypes", seq(["Ingress", "Egress"]))
-        .with_filled("ingress", seq(ingress))
-        .with_filled("egress", seq(egress(plan, workload)));
-    let policy = of_group("networking.k8s.io/v1", "NetworkPolicy", plan, workload);
+        .with_non_empty("ingress", seq(ingress))
+        .with_non_empty("egress", seq(egress(plan, workload)));
+    let policy = group_head("networking.k8s.io/v1", "NetworkPolicy", plan, workload);
     Some(policy.with("spec", spec))
 }
 
@@ -89,23 +94,30 @@ pub(super) fn policy(plan: &Plan, workload: &Workload) -> Option<Node> {
 fn egress(plan: &Plan, workload: &Workload) -> Vec<Node> {
     let group_name = &workload.name;
     let flows = plan.flows.iter().filter(|flow| &flow.from == group_name);
-    let leaving = grouped(flows.map(|flow| (&flow.to, &flow.port)));
-    let mut egress: Vec<Node> = leaving
+    let outbound = ports_by_group(flows.map(|flow| (&flow.to, &flow.port)));
+    let mut egress: Vec<Node> = outbound
         .into_iter()
         .filter_map(|(to, ports)| {
             let listens = plan.workload(to)?;
-            Some(if listens.is_of_hosts() {
-                map([("to", hosts(listens)), ("ports", numbered(listens, &ports))])
+            Some(if listens.is_per_host() {
+                map([
+                    ("to", host_peers(listens)),
+                    ("ports", ports_by_number(listens, &ports)),
+                ])
             } else {
                 map([
                     ("to", seq([map([("podSelector", selector(plan, to))])])),
-                    ("ports", named(listens, &ports)),
+                    ("ports", ports_by_name(listens, &ports)),
                 ])
             })
         })
         .collect();
-    if workload.election.is_some() || migration_gate::awaited(plan, workload).next().is_some() {
-        egress.extend(to_the_api(plan));
+    if workload.election.is_some()
+        || migration_gate::awaited_migrations(plan, workload)
+            .next()
+            .is_some()
+    {
+        egress.extend(api_egress_rule(plan));
     }
     // A policy can contain addresses but not host names, so it allows this port for all addresses.
     let remotes = plan
@@ -124,8 +136,8 @@ fn egress(plan: &Plan, workload: &Workload) -> Vec<Node> {
         BTreeSet::from_iter(remotes.filter_map(|remote| traefik::entry_point(plan, &remote.to)));
     if !entries.is_empty() {
         // A node forwards the connection to a pod of the edge before the policy sees it, and there the port has another number.
-        let ports = seq(entries.into_iter().map(|name| open(None, name)));
-        egress.push(map([("to", seq([caller()])), ("ports", ports)]));
+        let ports = seq(entries.into_iter().map(|name| policy_port(None, name)));
+        egress.push(map([("to", seq([controller_peer()])), ("ports", ports)]));
     }
     let networks = plan.egress_networks.iter();
     let networks = networks.filter(|network| &network.from == group_name);
@@ -137,11 +149,13 @@ fn egress(plan: &Plan, workload: &Workload) -> Vec<Node> {
 }
 
 /// The rule that lets pods connect to the API servers. A cluster with a storage class may be in a K3S whose servers it does not know.
-fn to_the_api(plan: &Plan) -> Option<Node> {
+fn api_egress_rule(plan: &Plan) -> Option<Node> {
     let nodes = Nodes::of(plan)?;
     let servers = nodes.servers.iter();
     let servers = servers.map(|(_, ip)| map([("ipBlock", map([("cidr", format!("{ip}/32"))]))]));
-    let known = address::chosen_class(plan).is_none().then(|| seq(servers));
+    let known = address::configured_storage_class(plan)
+        .is_none()
+        .then(|| seq(servers));
     Some(
         Node::empty_map()
             .with_some("to", known)
@@ -156,24 +170,27 @@ pub(super) fn alias_policies(
     labels: &Node,
 ) -> Vec<(String, Node)> {
     let pods = || map([("podSelector", map([("matchLabels", labels.clone())]))]);
-    let leaving = pods()
+    let outbound = pods()
         .with("policyTypes", seq(["Egress"]))
-        .with_filled("egress", seq(egress(plan, workload)));
+        .with_non_empty("egress", seq(egress(plan, workload)));
     let flows = plan.flows.iter().filter(|flow| flow.from == workload.name);
-    let servers = grouped(flows.map(|flow| (&flow.to, &flow.port)));
-    let arriving = servers.into_iter().filter_map(|(to, ports)| {
-        let server = plan.workload(to).filter(|server| !server.is_of_hosts())?;
-        let rule = map([("from", seq([pods()])), ("ports", named(server, &ports))]);
+    let servers = ports_by_group(flows.map(|flow| (&flow.to, &flow.port)));
+    let inbound = servers.into_iter().filter_map(|(to, ports)| {
+        let server = plan.workload(to).filter(|server| !server.is_per_host())?;
+        let rule = map([
+            ("from", seq([pods()])),
+            ("ports", ports_by_name(server, &ports)),
+        ]);
         let spec = map([("podSelector", selector(plan, to))])
             .with("policyTypes", seq(["Ingress"]))
             .with("ingress", seq([rule]));
         Some((format!(".{to}"), spec))
     });
-    arriving.chain([(String::new(), leaving)]).collect()
+    inbound.chain([(String::new(), outbound)]).collect()
 }
 
 pub(super) fn tcp(port: Port) -> Node {
-    open(None, port)
+    policy_port(None, port)
 }
 
 /// The pods of a namespace that have this label.
@@ -189,7 +206,7 @@ fn namespace(name: &str) -> Node {
 }
 
 /// The hosts to which members belong, by their addresses.
-fn hosts(workload: &Workload) -> Node {
+fn host_peers(workload: &Workload) -> Node {
     let members = workload.members.iter();
     seq(members.map(|member| {
         let host = Cidr::containing(member.address, 32).to_string();
@@ -198,23 +215,23 @@ fn hosts(workload: &Workload) -> Node {
 }
 
 /// These ports of a workload by their numbers: names work only for pods that a selector finds.
-fn numbered(workload: &Workload, names: &BTreeSet<&PortName>) -> Node {
-    let ports = sockets(workload).filter(|(port, ..)| names.contains(&port.name));
-    seq(ports.map(|(port, _, protocol)| open(protocol, port.port)))
+fn ports_by_number(workload: &Workload, names: &BTreeSet<&PortName>) -> Node {
+    let ports = pod_ports(workload).filter(|(port, ..)| names.contains(&port.name));
+    seq(ports.map(|(port, _, protocol)| policy_port(protocol, port.port)))
 }
 
 /// These ports by their names in the pods of a workload.
-fn named(workload: &Workload, names: &BTreeSet<&PortName>) -> Node {
-    let ports = sockets(workload).filter(|(port, ..)| names.contains(&port.name));
-    seq(ports.map(|(_, name, protocol)| open(protocol, name)))
+fn ports_by_name(workload: &Workload, names: &BTreeSet<&PortName>) -> Node {
+    let ports = pod_ports(workload).filter(|(port, ..)| names.contains(&port.name));
+    seq(ports.map(|(_, name, protocol)| policy_port(protocol, name)))
 }
 
 /// A port. The API server would add a missing protocol, and a comparison would then find a difference.
-fn open(protocol: Option<&str>, port: impl Into<Node>) -> Node {
+fn policy_port(protocol: Option<&str>, port: impl Into<Node>) -> Node {
     map([("protocol", protocol.unwrap_or("TCP"))]).with("port", port)
 }
 
-fn grouped<'p>(
+fn ports_by_group<'p>(
     flows: impl Iterator<Item = (&'p Name, &'p PortName)>,
 ) -> BTreeMap<&'p Name, BTreeSet<&'p PortName>> {
     let mut groups: BTreeMap<&Name, BTreeSet<&PortName>> = BTreeMap::new();
@@ -225,6 +242,6 @@ fn grouped<'p>(
 }
 
 /// The pods of the controller, as a network policy selects them. They connect to the groups behind the edge.
-pub(super) fn caller() -> Node {
-    pods_in(SPACE, "app.kubernetes.io/name", CONTROLLER)
+pub(super) fn controller_peer() -> Node {
+    pods_in(CONTROLLER_NAMESPACE, "app.kubernetes.io/name", CONTROLLER)
 }

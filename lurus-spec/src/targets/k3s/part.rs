@@ -1,10 +1,10 @@
 //! Splits a group into the parts that can share one template of pods.
 
 use crate::plan::{Member, Symbol, Workload};
-use crate::targets::k3s::symbols::of_template;
+use crate::targets::k3s::symbols::template_symbols;
 
 /// The label of the pods of one part of a group.
-pub(super) const PART: &str = "part";
+pub(super) const PART_LABEL: &str = "part";
 
 /// Members of a group that share one template.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,10 +36,10 @@ impl PodSet {
     }
 }
 
-pub(super) fn parts(workload: &Workload) -> &'static [PodSet] {
+pub(super) fn pod_sets(workload: &Workload) -> &'static [PodSet] {
     let differs =
         |symbol: &Symbol| matches!(symbol, Symbol::FirstElse(first, others) if first != others);
-    let split = workload.members.len() > 1 && of_template(workload).into_iter().any(differs);
+    let split = workload.members.len() > 1 && template_symbols(workload).into_iter().any(differs);
     if split {
         &[PodSet::First, PodSet::Others]
     } else {

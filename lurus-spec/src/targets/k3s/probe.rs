@@ -19,47 +19,51 @@ const SETUP_TIMEOUT: Duration = Duration::secs(120);
 
 impl Template<'_> {
     /// The readiness probe: over the network if possible, otherwise a command inside the pod.
-    pub(super) fn ready(&self) -> Option<Node> {
+    pub(super) fn readiness_probe(&self) -> Option<Node> {
         if self.workload.kind != Kind::Service {
             return None;
         }
-        let ask = match (&self.workload.ready, &self.workload.health) {
+        let ask = match (&self.workload.readiness, &self.workload.health) {
             (Some(probe), health) => {
                 // A program accepts connections while it still loads its data. Only its health check shows that it is not
                 // ready.
-                let better = health.iter().filter(|_| probe.check == Ask::Tcp);
-                let better = better.filter_map(|health| self.inside(health)).next();
-                better.unwrap_or_else(|| self.network_probe(probe))
+                let exec_check = health.iter().filter(|_| probe.check == Ask::Tcp);
+                let exec_check = exec_check
+                    .filter_map(|health| self.exec_health_check(health))
+                    .next();
+                exec_check.unwrap_or_else(|| self.network_probe(probe))
             }
             (None, Some(health)) => self
-                .inside(health)
+                .exec_health_check(health)
                 .expect("a checked plan asks all members of a group the same"),
             // Only the port of the program is known.
             (None, None) => {
                 let mut ports = self.workload.members.first()?.ports.iter();
                 // An application may use such a port for UDP alone.
                 let first =
-                    ports.find(|port| !(port.datagrams && self.settings().has_unknown_image))?;
+                    ports.find(|port| !(port.has_udp && self.settings().has_unknown_image))?;
                 self.network_probe(&Probe {
                     port: first.name.clone(),
                     check: Ask::Tcp,
                 })
             }
         };
-        Some(self.timed(ask, Duration::secs(0)))
+        Some(self.probe_with_timing(ask, Duration::secs(0)))
     }
 
     /// The liveness probe: whether a member has to be restarted. Clients switch to its peers long before that.
-    pub(super) fn live(&self) -> Option<Node> {
-        let probe = self.workload.live.as_ref()?;
+    pub(super) fn liveness_probe(&self) -> Option<Node> {
+        let probe = self.workload.liveness.as_ref()?;
         // A setup takes the startup probe, and may succeed before the program answers.
-        let delay = self.setup().map(|_| whole_seconds(self.startup_timeout()));
-        let live = self.timed(self.network_probe(probe), LIVENESS_TIMEOUT);
+        let delay = self
+            .setup_probe()
+            .map(|_| whole_seconds(self.startup_timeout()));
+        let live = self.probe_with_timing(self.network_probe(probe), LIVENESS_TIMEOUT);
         Some(live.with_some("initialDelaySeconds", delay))
     }
 
     /// A probe that kills a migration at its timeout. A Job's deadline would include the wait for the stores, and delete the log.
-    pub(super) fn time_limit(&self) -> Option<Node> {
+    pub(super) fn timeout_probe(&self) -> Option<Node> {
         let migration = self
             .workload
             .migration
@@ -73,20 +77,23 @@ impl Template<'_> {
     }
 
     /// The startup probe: until it succeeds once, the pod gets no requests, and the liveness probe does not run.
-    pub(super) fn startup(&self) -> Option<Node> {
-        self.setup().or_else(|| self.caught_up()).or_else(|| {
-            let probe = self.workload.live.as_ref()?;
-            Some(self.timed(self.network_probe(probe), self.startup_timeout()))
-        })
+    pub(super) fn startup_probe(&self) -> Option<Node> {
+        self.setup_probe()
+            .or_else(|| self.catch_up_probe())
+            .or_else(|| {
+                let probe = self.workload.liveness.as_ref()?;
+                Some(self.probe_with_timing(self.network_probe(probe), self.startup_timeout()))
+            })
     }
 
     /// Keeps a StatefulSet from stopping the next member while this one lags. In a readiness probe, lag would take it from its clients.
-    fn caught_up(&self) -> Option<Node> {
+    fn catch_up_probe(&self) -> Option<Node> {
         const PERIOD: u64 = 5;
         let args = self.workload.internal.startup_check.as_ref()?;
-        let args = args
-            .iter()
-            .map(|text| self.filler.probed(self.workload, self.members(), text));
+        let args = args.iter().map(|text| {
+            self.resolver
+                .resolve_probe_arg(self.workload, self.members(), text)
+        });
         let command = seq(args.collect::<Option<Vec<String>>>()?);
         let probe = map([("exec", map([("command", command)]))])
             .with("periodSeconds", int(PERIOD))
@@ -104,12 +111,14 @@ impl Template<'_> {
     }
 
     /// The setup of a service, as a probe.
-    fn setup(&self) -> Option<Node> {
+    fn setup_probe(&self) -> Option<Node> {
         const PERIOD: u64 = 5;
         let args = &self.settings().setup;
         (!args.is_empty() && !self.is_migration).then(|| {
             let command = seq(args.iter().map(|word| {
-                let word = self.filler.probed(self.workload, self.members(), word);
+                let word = self
+                    .resolver
+                    .resolve_probe_arg(self.workload, self.members(), word);
                 word.expect("a checked plan has the same setup for all members of a part")
             }));
             let failures = self.startup_timeout().as_secs() / PERIOD;
@@ -121,7 +130,7 @@ impl Template<'_> {
     }
 
     /// A probe with the times of the member's health, which fails for good after `allowed` at the earliest.
-    fn timed(&self, ask: Node, allowed: Duration) -> Node {
+    fn probe_with_timing(&self, ask: Node, allowed: Duration) -> Node {
         let (interval, timeout, retries) = match &self.workload.health {
             Some(health) => (health.interval, health.timeout, health.retries),
             None => (Duration::secs(5), Duration::secs(5), 3),
@@ -134,9 +143,12 @@ impl Template<'_> {
     }
 
     /// The health check of a member, as a command inside its pod; `None` if the command differs between members.
-    fn inside(&self, health: &Health) -> Option<Node> {
+    fn exec_health_check(&self, health: &Health) -> Option<Node> {
         let args = health.command.iter();
-        let args = args.map(|text| self.filler.probed(self.workload, self.members(), text));
+        let args = args.map(|text| {
+            self.resolver
+                .resolve_probe_arg(self.workload, self.members(), text)
+        });
         let args: Option<Vec<String>> = args.collect();
         Some(map([("exec", map([("command", seq(args?))]))]))
     }

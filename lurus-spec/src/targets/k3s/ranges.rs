@@ -19,7 +19,7 @@ pub(super) struct Ranges {
     pub(super) pods: Cidr,
     pub(super) services: Cidr,
     /// The address of the cluster's DNS server.
-    pub(super) name_service: Ip,
+    pub(super) dns_address: Ip,
     /// The same with its port.
     pub(super) resolver: &'static str,
 }
@@ -36,7 +36,7 @@ impl Ranges {
         Self {
             pods: Cidr::containing(Ip::new(first, second, 0, 0), 16),
             services: Cidr::containing(Ip::new(first, second + 1, 0, 0), 16),
-            name_service: Ip::new(first, second + 1, 0, 10),
+            dns_address: Ip::new(first, second + 1, 0, 10),
             resolver,
         }
     }
@@ -54,7 +54,7 @@ impl Ranges {
     }
 
     /// Both ranges, each with what it is for.
-    pub(super) fn named(self) -> [(Cidr, &'static str); 2] {
+    pub(super) fn with_purposes(self) -> [(Cidr, &'static str); 2] {
         [(self.pods, "pods"), (self.services, "Services")]
     }
 }
@@ -68,8 +68,13 @@ pub(super) fn cost_of_change() -> Words {
     )
 }
 
-/// Warns of operators and clients whose addresses the hosts route into the cluster. `otherwise` is any place of the description.
-pub(super) fn callers(plan: &Plan, rule: &Rule, otherwise: &Origin, report: &mut Report) {
+/// Warns of operators and clients whose addresses the hosts route into the cluster. `fallback` is any place of the description.
+pub(super) fn check_caller_overlap(
+    plan: &Plan,
+    rule: &Rule,
+    fallback: &Origin,
+    report: &mut Report,
+) {
     let clients = plan
         .ingress
         .iter()
@@ -87,8 +92,9 @@ pub(super) fn callers(plan: &Plan, rule: &Rule, otherwise: &Origin, report: &mut
         .chain(clients);
     let callers: BTreeSet<Cidr> = callers.filter(|network| network.prefix() > 0).collect();
     for network in callers {
-        let mut ranges = Ranges::of(&plan.inventory).named().into_iter();
-        let Some((own, what)) = ranges.find(|(own, _)| own.overlaps(&network)) else {
+        let mut ranges = Ranges::of(&plan.inventory).with_purposes().into_iter();
+        let Some((k3s_range, what)) = ranges.find(|(k3s_range, _)| k3s_range.overlaps(&network))
+        else {
             continue;
         };
         let text = network.to_string();
@@ -97,10 +103,10 @@ pub(super) fn callers(plan: &Plan, rule: &Rule, otherwise: &Origin, report: &mut
             .values()
             .flatten()
             .find(|set| set.value == text);
-        let at = set.map_or(otherwise, |set| &set.origin);
+        let at = set.map_or(fallback, |set| &set.origin);
         report.push(
             rule.warning(format!("callers from {network} overlap the addresses of {what} on `{}`", K3s.name()))
-                .primary(at.clone(), format!("hosts send their answers for {own} into the cluster"))
+                .primary(at.clone(), format!("hosts send their answers for {k3s_range} into the cluster"))
                 .help(format!(
                     "write a smaller network; or, before K3S is installed, add `[networks.callers]` with `cidr = \"{network}\"` to the inventory, and K3S gets other ranges"
                 )),

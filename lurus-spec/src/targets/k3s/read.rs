@@ -14,7 +14,7 @@ pub type Objects = BTreeMap<(String, String), Value>;
 ///
 /// # Errors
 /// The reason why it is not YAML.
-pub fn objects(text: &str) -> Result<Option<Objects>, String> {
+pub fn parse_objects(text: &str) -> Result<Option<Objects>, String> {
     let objects = yaml::values(text)?.into_iter().map(|object| {
         let kind = object["kind"].as_str()?.to_owned();
         let name = object["metadata"]["name"].as_str()?.to_owned();
@@ -29,11 +29,11 @@ pub(super) fn read_storage(path: &str, text: &str) -> Result<PersistentVolumes, 
     if !path.ends_with(".yaml") {
         return Ok(stored);
     }
-    for ((kind, name), object) in objects(text)?.unwrap_or_default() {
+    for ((kind, name), object) in parse_objects(text)?.unwrap_or_default() {
         match kind.as_str() {
             "Namespace" => {
                 let stop = format!("kubectl delete namespace/{name}");
-                stored.spaces.insert(format!("namespace {name}"), stop);
+                stored.namespaces.insert(format!("namespace {name}"), stop);
             }
             "PersistentVolume" => {
                 let claim = object["spec"]["claimRef"]["name"].as_str();

@@ -8,9 +8,9 @@ use crate::plan::{Cost, Edge, Plan, Symbol, Workload};
 use crate::targets::k3s::address::{self, host_namespace, is_deployment, namespace};
 use crate::targets::k3s::bootstrap;
 use crate::targets::k3s::dockerfile::image_builds;
-use crate::targets::k3s::metadata::head;
+use crate::targets::k3s::metadata::object_head;
 use crate::targets::k3s::pod::Template;
-use crate::targets::k3s::symbols::{SymbolResolver, of_files, of_template};
+use crate::targets::k3s::symbols::{SymbolResolver, file_symbols, template_symbols};
 use crate::targets::k3s::topology::Release;
 use crate::targets::k3s::{
     acme, edge, flux, group, middleware, migration, network, node, ownership, script, storage,
@@ -19,8 +19,8 @@ use crate::yaml::{Node, document, documents, map};
 
 pub(super) fn render(plan: &Plan) -> FileTree {
     let mut tree = FileTree::default();
-    let mut filler = SymbolResolver::of(plan);
-    let asked = groups_needing_service(&filler);
+    let mut resolver = SymbolResolver::of(plan);
+    let needing_service = groups_needing_service(&resolver);
     let mut resources = Vec::new();
     let header = header(&plan.cluster);
     let mut manifest = |path: String, mut objects: Vec<Node>, impact: Impact| {
@@ -28,21 +28,33 @@ pub(super) fn render(plan: &Plan) -> FileTree {
             return;
         }
         for object in &mut objects {
-            ownership::mark(plan, object);
+            ownership::add_ownership_labels(plan, object);
         }
         let file = File::with_impact(documents(&header, &objects), impact);
         tree.add(&path, file);
         resources.push(path);
     };
-    let nobody = Impact::default;
-    manifest("namespace.yaml".to_owned(), spaces(plan), nobody());
-    manifest("storage.yaml".to_owned(), storage::objects(plan), nobody());
+    let no_impact = Impact::default;
+    manifest(
+        "namespace.yaml".to_owned(),
+        namespace_objects(plan),
+        no_impact(),
+    );
+    manifest(
+        "storage.yaml".to_owned(),
+        storage::objects(plan),
+        no_impact(),
+    );
     // No running program reads these. They apply as soon as Kubernetes has them.
     let applied = || Impact {
         cost: Cost::Reload(format!("kubectl apply -k generated/{}/k3s", plan.folder)),
         ..Impact::default()
     };
-    manifest("network.yaml".to_owned(), network::of_all(plan), applied());
+    manifest(
+        "network.yaml".to_owned(),
+        network::default_policies(plan),
+        applied(),
+    );
     manifest(
         "middlewares.yaml".to_owned(),
         middleware::objects(plan),
@@ -50,43 +62,43 @@ pub(super) fn render(plan: &Plan) -> FileTree {
     );
     manifest("edge.yaml".to_owned(), edge::objects(plan), applied());
     for (workload, own) in plan.migrations() {
-        let (job, objects) = migration::objects(&filler, workload, own);
+        let (job, objects) = migration::objects(&resolver, workload, own);
         let impact = Impact {
-            workloads: [address::of_migration(workload)].into(),
-            ..recreates([workload])
+            workloads: [address::migration_object_name(workload)].into(),
+            ..recreate_impact([workload])
         };
         manifest(
             format!("migrations/{}.yaml", workload.name),
             objects,
             impact,
         );
-        filler.migrations.insert(workload.name.clone(), job);
+        resolver.migrations.insert(workload.name.clone(), job);
     }
     for workload in &plan.workloads {
-        let templates = group::templates(&filler, workload);
-        let objects = group::objects(&filler, workload, &templates, &asked);
+        let templates = group::templates(&resolver, workload);
+        let objects = group::objects(&resolver, workload, &templates, &needing_service);
         // All parts of a group have the same files.
         let texts = templates.first().map(Template::impacts);
         let keys = workload.env_costs.iter();
         let keys = keys.map(|(variable, cost)| (variable.to_string(), cost.clone()));
         let impact = Impact {
             keys: keys.collect(),
-            texts: texts.unwrap_or_default(),
-            ..recreates([workload])
+            embedded_files: texts.unwrap_or_default(),
+            ..recreate_impact([workload])
         };
         let config_maps = group::config_maps(plan, workload, &templates);
         let path = format!("configmaps/{}.yaml", workload.name);
         manifest(path, config_maps, impact.clone());
         manifest(format!("groups/{}.yaml", workload.name), objects, impact);
     }
-    let parts = flux::parts(&resources);
-    let whole = ("kustomization.yaml", flux::kustomization(resources));
-    for (path, kustomization) in parts.into_iter().chain([whole]) {
+    let parts = flux::part_kustomizations(&resources);
+    let root_kustomization = ("kustomization.yaml", flux::kustomization(resources));
+    for (path, kustomization) in parts.into_iter().chain([root_kustomization]) {
         tree.add(path, File::text(document(&header, &kustomization)));
     }
     for dockerfile in image_builds(plan) {
         let text = format!("# {header}\n{}", dockerfile.text);
-        let impact = recreates(dockerfile.users.iter().copied());
+        let impact = recreate_impact(dockerfile.workloads.iter().copied());
         let path = format!("{}/Dockerfile", dockerfile.folder(plan));
         tree.add(path, File::with_impact(text, impact));
     }
@@ -95,7 +107,8 @@ pub(super) fn render(plan: &Plan) -> FileTree {
         tree.add(path, File::text(format!("# {header}\n{text}")));
     }
     for (workload, own) in plan.migrations() {
-        let text = migration::script_text(plan, workload, own, &filler.migrations[&workload.name]);
+        let text =
+            migration::script_text(plan, workload, own, &resolver.migrations[&workload.name]);
         tree.add(
             crate::targets::migration::script(workload),
             File::text(text),
@@ -126,14 +139,15 @@ pub(super) fn render(plan: &Plan) -> FileTree {
 
 /// The namespaces, each with its pod security level. Per-host agents can see their host, which only the level `privileged`
 /// allows, so their namespace contains nothing else.
-fn spaces(plan: &Plan) -> Vec<Node> {
-    let of_hosts = plan.workloads.iter().any(Workload::is_of_hosts);
-    let own = space(plan, namespace(plan.identity()), "restricted");
-    let beside = of_hosts.then(|| space(plan, host_namespace(plan.identity()), "privileged"));
-    [own].into_iter().chain(beside).collect()
+fn namespace_objects(plan: &Plan) -> Vec<Node> {
+    let of_hosts = plan.workloads.iter().any(Workload::is_per_host);
+    let own = namespace_object(plan, namespace(plan.identity()), "restricted");
+    let agent_namespace =
+        of_hosts.then(|| namespace_object(plan, host_namespace(plan.identity()), "privileged"));
+    [own].into_iter().chain(agent_namespace).collect()
 }
 
-fn space(plan: &Plan, name: String, level: &str) -> Node {
+fn namespace_object(plan: &Plan, name: String, level: &str) -> Node {
     let minor = Release::of(plan).map_or_else(|| "latest".to_owned(), |release| release.minor());
     let labels = ["enforce", "audit", "warn"].into_iter().flat_map(|mode| {
         let key = format!("pod-security.kubernetes.io/{mode}");
@@ -143,19 +157,22 @@ fn space(plan: &Plan, name: String, level: &str) -> Node {
         ]
     });
     let metadata = map([("name", name)]).with("labels", map(labels));
-    head("v1", "Namespace", metadata)
+    object_head("v1", "Namespace", metadata)
 }
 
 /// The groups that need a Service for any member: another component, or a user through the edge, connects to any of them.
-fn groups_needing_service<'a>(filler: &SymbolResolver<'a>) -> BTreeSet<&'a Name> {
-    let plan: &'a Plan = filler.plan;
+fn groups_needing_service<'a>(resolver: &SymbolResolver<'a>) -> BTreeSet<&'a Name> {
+    let plan: &'a Plan = resolver.plan;
     let routed = plan.edges.iter().flat_map(Edge::groups);
     let mut checked_groups: BTreeSet<&Name> = routed.map(|(group, _)| group).collect();
     for workload in &plan.workloads {
         if is_deployment(plan, workload) && plan.flows.iter().any(|flow| flow.to == workload.name) {
             checked_groups.insert(&workload.name);
         }
-        for symbol in of_template(workload).into_iter().chain(&of_files(workload)) {
+        for symbol in template_symbols(workload)
+            .into_iter()
+            .chain(&file_symbols(workload))
+        {
             let (other, each) = match symbol {
                 Symbol::Beside(other, _) | Symbol::BesideAddress(other, _) => (other, false),
                 Symbol::EachBeside(other, _) => (other, true),
@@ -175,7 +192,7 @@ fn groups_needing_service<'a>(filler: &SymbolResolver<'a>) -> BTreeSet<&'a Name>
                 | Symbol::Secret(_)
                 | Symbol::SecretInUrl(_) => continue,
             };
-            if each || !filler.is_of_same_component(workload, other) {
+            if each || !resolver.is_of_same_component(workload, other) {
                 checked_groups.extend(plan.workload(other).map(|other| &other.name));
             }
         }
@@ -184,7 +201,7 @@ fn groups_needing_service<'a>(filler: &SymbolResolver<'a>) -> BTreeSet<&'a Name>
 }
 
 /// A change that gives all members of these workloads new pods.
-fn recreates<'a>(workloads: impl IntoIterator<Item = &'a Workload>) -> Impact {
+fn recreate_impact<'a>(workloads: impl IntoIterator<Item = &'a Workload>) -> Impact {
     let workloads = workloads.into_iter();
     let members = workloads.flat_map(|workload| &workload.members);
     Impact {

@@ -1,12 +1,12 @@
 //! The container settings that no pod of a `restricted` namespace can have.
 
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::plan::Plan;
 use crate::report::Report;
 use crate::targets::k3s::check::UNSUPPORTED;
-use crate::targets::k3s::findings::{omit, origin};
+use crate::targets::k3s::findings::{omit_component_help, origin};
 
-const STANDARD: &str = "the pod security standard `restricted` forbids it";
+const POD_SECURITY_REASON: &str = "the pod security standard `restricted` forbids it";
 
 pub(super) fn check(plan: &Plan, report: &mut Report) {
     for workload in &plan.workloads {
@@ -23,7 +23,7 @@ pub(super) fn check(plan: &Plan, report: &mut Report) {
                     .primary(place, why.to_owned())
                     .help(format!(
                         "remove this setting; if the service needs it, {}",
-                        omit(&workload.component)
+                        omit_component_help(&workload.component)
                     ))
             }));
         };
@@ -31,20 +31,20 @@ pub(super) fn check(plan: &Plan, report: &mut Report) {
         added.remove("NET_BIND_SERVICE");
         if !added.is_empty() {
             refuse(
-                &listed(&added),
+                &format_list(&added),
                 &["drops_to_user", "capabilities"],
-                STANDARD,
+                POD_SECURITY_REASON,
             );
         }
         if !container.host_mounts.is_empty() {
             refuse(
                 "paths of its host",
                 &["host_path", "host_path_writable"],
-                STANDARD,
+                POD_SECURITY_REASON,
             );
         }
         if container.allows_setuid {
-            refuse("setuid programs", &["allow_setuid"], STANDARD);
+            refuse("setuid programs", &["allow_setuid"], POD_SECURITY_REASON);
         }
         if container.hostname.is_some() {
             refuse(

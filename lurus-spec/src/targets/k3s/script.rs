@@ -15,10 +15,10 @@ use crate::template;
 pub(super) const PATH: &str = "member.sh";
 
 /// What tells Kubernetes that a host is off, so that it gives up the pods there.
-pub(super) const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service:NoExecute";
+pub(super) const OUT_OF_SERVICE_TAINT: &str = "node.kubernetes.io/out-of-service:NoExecute";
 
 /// The script for the pods of Deployments.
-pub(super) const INSTANCE: &str = "instance.sh";
+pub(super) const INSTANCE_SCRIPT: &str = "instance.sh";
 
 pub(super) const TEMPLATE: &str = include_str!("member.sh.hbs");
 
@@ -43,12 +43,12 @@ pub(super) fn scripts(plan: &Plan) -> Vec<(&'static str, String)> {
     let identity = plan.identity();
     let script = Script {
         space: namespace(identity),
-        folder: storage::root(plan),
-        taint: OUT_OF_SERVICE,
-        mark: identity.mark("stopped"),
-        variable: format!("{}{POD_NAME_VARIABLE}", identity.reserved()),
-        eraser: address::chosen_class(plan)
-            .map_or_default(|_| super::task_wrapper::shell(plan).to_string()),
+        folder: storage::volumes_root(plan),
+        taint: OUT_OF_SERVICE_TAINT,
+        mark: identity.kubernetes_label("stopped"),
+        variable: format!("{}{POD_NAME_VARIABLE}", identity.reserved_env_prefix()),
+        eraser: address::configured_storage_class(plan)
+            .map_or_default(|_| super::task_wrapper::shell_image(plan).to_string()),
     };
     let mut templates = vec![(PATH, TEMPLATE)];
     if plan
@@ -56,7 +56,7 @@ pub(super) fn scripts(plan: &Plan) -> Vec<(&'static str, String)> {
         .iter()
         .any(|workload| is_deployment(plan, workload))
     {
-        templates.push((INSTANCE, include_str!("instance.sh.hbs")));
+        templates.push((INSTANCE_SCRIPT, include_str!("instance.sh.hbs")));
     }
     let scripts = templates.into_iter();
     scripts
@@ -65,13 +65,13 @@ pub(super) fn scripts(plan: &Plan) -> Vec<(&'static str, String)> {
 }
 
 /// The line that does this to a pod.
-pub(super) fn call(plan: &Plan, action: &str, pod: &str, args: &[String]) -> String {
+pub(super) fn pod_command(plan: &Plan, action: &str, pod: &str, args: &[String]) -> String {
     line(plan, PATH, action, pod, args)
 }
 
 /// The same for a member of a Deployment.
-pub(super) fn call_instance(plan: &Plan, action: &str, member: &str, args: &[String]) -> String {
-    line(plan, INSTANCE, action, member, args)
+pub(super) fn instance_command(plan: &Plan, action: &str, member: &str, args: &[String]) -> String {
+    line(plan, INSTANCE_SCRIPT, action, member, args)
 }
 
 fn line(plan: &Plan, path: &str, action: &str, pod: &str, args: &[String]) -> String {

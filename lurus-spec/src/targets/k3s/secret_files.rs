@@ -2,7 +2,7 @@
 
 use crate::plan::{FileMount, checked};
 use crate::targets::k3s::pod::Template;
-use crate::targets::k3s::task_wrapper::helper;
+use crate::targets::k3s::task_wrapper::shell_init_container;
 use crate::yaml::{Node, map, seq};
 
 const VOLUME: &str = "secret-files";
@@ -10,7 +10,7 @@ const VOLUME: &str = "secret-files";
 impl Template<'_> {
     /// The files that are mounted one by one, each with a mount of its generated text that lacks the path.
     fn single_files(&self) -> impl Iterator<Item = (&FileMount, Node)> {
-        let reserved = self.filler.plan.identity().reserved();
+        let reserved = self.resolver.plan.identity().reserved_env_prefix();
         self.directories
             .iter()
             .zip(0..)
@@ -18,11 +18,14 @@ impl Template<'_> {
                 let files = self.settings().files_in(directory.dir).into_iter();
                 files.map(move |(mount, file)| {
                     let source = map([("name", format!("config-{number}"))]).with("readOnly", true);
-                    let (own, name) = (self.folder_variable().0, &*file.name);
-                    match directory.of_member {
+                    let (folder_variable, name) = (self.folder_variable().0, &*file.name);
+                    match directory.is_per_member {
                         true => (
                             mount,
-                            source.with("subPathExpr", format!("$({reserved}{own})/{name}")),
+                            source.with(
+                                "subPathExpr",
+                                format!("$({reserved}{folder_variable})/{name}"),
+                            ),
                         ),
                         false => (mount, source.with("subPath", name)),
                     }
@@ -52,7 +55,7 @@ impl Template<'_> {
     }
 
     /// The init container; `None` if no file has a secret.
-    pub(super) fn fill_secrets(&self) -> Option<Node> {
+    pub(super) fn secrets_init_container(&self) -> Option<Node> {
         self.secret_files_volume()?;
         let templates = self
             .single_files()
@@ -70,7 +73,7 @@ impl Template<'_> {
         let secrets = self.workload.file_secrets.iter();
         let variables =
             secrets.map(|(name, text)| (checked(&format!("FILE_SECRET_{name}")), text.clone()));
-        let container = helper(self, "fill-secrets", script, Vec::new());
+        let container = shell_init_container(self, "fill-secrets", script, Vec::new());
         Some(
             container
                 .with("env", self.environment(&[], &variables.collect()))

@@ -9,8 +9,8 @@ use crate::literal::Name;
 use crate::plan::{Kind, Plan, ProcedureKind};
 use crate::targets::holders;
 use crate::targets::k3s::address::{host_namespace, namespace};
-use crate::targets::k3s::fields::{SECRETS, certificate};
-use crate::targets::k3s::tls::{creation, secret};
+use crate::targets::k3s::fields::{SECRETS, certificate_secret_name};
+use crate::targets::k3s::tls::{secret_creation_command, tls_secret_name};
 use crate::targets::k3s::topology::Nodes;
 use crate::targets::k3s::{K3s, Node, acme, edge};
 use crate::targets::{RunbookStep, shell};
@@ -24,8 +24,8 @@ pub(super) fn start(plan: &Plan) -> Vec<RunbookStep> {
     let folder = format!("generated/{}/k3s", plan.folder);
     let space = namespace(plan.identity());
     let set_up = |node: &Node| {
-        let mut lines = K3s::settings(plan, node);
-        lines.push(K3s::install(plan, node));
+        let mut lines = K3s::settings_commands(plan, node);
+        lines.push(K3s::install_command(plan, node));
         lines
     };
     let mut steps = vec![
@@ -42,7 +42,7 @@ pub(super) fn start(plan: &Plan) -> Vec<RunbookStep> {
              not pass through them. Disable `ufw` and `firewalld`, which would drop traffic that these rules admit:",
             "本章其余内容用于暂时不能启动任何成员的主机（例如恢复丢失的站点时）。把数据包过滤规则分发到各主机，SSH 会保持开放；为保险起见，若一分钟内没有最后一行命令的确认，规则会自动撤回。主机之间只放行 K3S \
              所需的端口；发往 Pod 的流量不经过它。`ufw` 和 `firewalld` 会丢弃此处放行的流量，请停用它们：",
-            each(&all, |node| K3s::load_firewall(plan, node)),
+            host_loop(&all, |node| K3s::load_firewall(plan, node)),
         ),
         RunbookStep::new(
             "Create the token that hosts use to join, start the first server, and copy its credentials for Kubernetes. Keep \
@@ -54,15 +54,19 @@ pub(super) fn start(plan: &Plan) -> Vec<RunbookStep> {
              的证书有效期为一年：最后 90 天内 `status` 会报告，`rollout` 会续期：",
             format!(
                 "{}\n{}\n{}\nexport KUBECONFIG=\"$PWD/{}\"",
-                K3s::token(plan, first),
+                K3s::write_token_command(plan, first),
                 set_up(first).join("\n"),
-                K3s::credentials(plan, first),
+                K3s::fetch_credentials_command(plan, first),
                 K3s::kubeconfig(plan)
             ),
         ),
     ];
     let roles = others.chunk_by(|one, next| one.is_server == next.is_server);
-    let joins = roles.map(|item| each(item, |node| [set_up(node), K3s::joined(node)].concat()));
+    let joins = roles.map(|item| {
+        host_loop(item, |node| {
+            [set_up(node), K3s::wait_joined_commands(node)].concat()
+        })
+    });
     let joins: Vec<String> = joins.collect();
     if !joins.is_empty() {
         steps.push(RunbookStep::new(
@@ -75,11 +79,11 @@ pub(super) fn start(plan: &Plan) -> Vec<RunbookStep> {
     steps.push(RunbookStep::new(
         "Run CoreDNS on every host. With the single pod that K3S starts, losing its host would stop all name lookups for five minutes:",
         "在每台主机上运行 CoreDNS。K3S 默认只启动一个 Pod，其所在主机丢失后，所有域名解析会中断五分钟：",
-        K3s::spread_dns(all.len()).join("\n"),
+        K3s::spread_dns_commands(all.len()).join("\n"),
     ));
-    steps.extend(images(plan, &all));
-    steps.extend(folders(plan, &folder));
-    let (english, chinese) = if provided(plan)
+    steps.extend(image_step(plan, &all));
+    steps.extend(volume_folder_step(plan, &folder));
+    let (english, chinese) = if provided_secret_names(plan)
         .iter()
         .all(|name| acme::certificates(plan).contains(*name))
     {
@@ -98,11 +102,11 @@ pub(super) fn start(plan: &Plan) -> Vec<RunbookStep> {
     };
     let create = secrets(plan, &folder);
     steps.push(RunbookStep::new(english, chinese, create));
-    let apart = host_namespace(plan.identity());
-    let of_hosts = plan.workloads.iter().filter(|group| group.is_of_hosts());
+    let agent_namespace = host_namespace(plan.identity());
+    let of_hosts = plan.workloads.iter().filter(|group| group.is_per_host());
     let hosts = of_hosts.map(|group| {
         let name = &group.name;
-        format!("\nkubectl -n {apart} rollout status --timeout=15m daemonset/{name}")
+        format!("\nkubectl -n {agent_namespace} rollout status --timeout=15m daemonset/{name}")
     });
     let hosts: String = hosts.collect();
     // Tasks that have ended never become ready. Runs of scheduled tasks come and go, and may have failed.
@@ -168,7 +172,7 @@ fn health_check_step(nodes: &Nodes<'_>) -> RunbookStep {
 }
 
 /// A loop that runs lines for each of these hosts, which have the same role.
-fn each(nodes: &[Node], lines: impl Fn(&Node) -> Vec<String>) -> String {
+fn host_loop(nodes: &[Node], lines: impl Fn(&Node) -> Vec<String>) -> String {
     let names: Vec<&str> = nodes.iter().map(|node| node.host.as_str()).collect();
     let any = nodes.first().map(|first| Node {
         host: "$host".to_owned(),
@@ -213,14 +217,14 @@ fn edge_check_step(plan: &Plan, nodes: &Nodes<'_>) -> Option<RunbookStep> {
 }
 
 /// Builds the images that are in no registry, and copies them to every host.
-fn images(plan: &Plan, nodes: &[Node]) -> Option<RunbookStep> {
-    let lines = K3s::builds(plan, "$architecture").into_iter();
+fn image_step(plan: &Plan, nodes: &[Node]) -> Option<RunbookStep> {
+    let lines = K3s::build_commands(plan, "$architecture").into_iter();
     let lines = lines.map(|(image, build)| {
         let copy = |Node { host, .. }: &Node| {
-            let import = format!("docker save {image} | {}", K3s::import(host));
-            vec![import, K3s::pin(plan, host)]
+            let import = format!("docker save {image} | {}", K3s::import_image_command(host));
+            vec![import, K3s::pin_images_command(plan, host)]
         };
-        format!("{build}\n{}", each(nodes, copy))
+        format!("{build}\n{}", host_loop(nodes, copy))
     });
     let lines: Vec<String> = lines.collect();
     let first = &nodes.first()?.host;
@@ -237,8 +241,8 @@ fn images(plan: &Plan, nodes: &[Node]) -> Option<RunbookStep> {
 }
 
 /// Volumes are directories that must exist.
-fn folders(plan: &Plan, folder: &str) -> Option<RunbookStep> {
-    let lines: Vec<String> = K3s::directories(plan).into_values().collect();
+fn volume_folder_step(plan: &Plan, folder: &str) -> Option<RunbookStep> {
+    let lines: Vec<String> = K3s::volume_dir_commands(plan).into_values().collect();
     let (english, chinese) = site_restore_notes(plan, folder);
     (!lines.is_empty()).then(|| {
         RunbookStep::new(
@@ -275,11 +279,11 @@ fn site_restore_notes(plan: &Plan, folder: &str) -> (String, String) {
     )
 }
 
-fn provided(plan: &Plan) -> BTreeSet<&Name> {
+fn provided_secret_names(plan: &Plan) -> BTreeSet<&Name> {
     let names = plan.edges.iter().flat_map(|edge| &edge.names);
     plan.workloads
         .iter()
-        .flat_map(|workload| &workload.provided)
+        .flat_map(|workload| &workload.provided_files)
         .map(|provided| &provided.name)
         .chain(names.map(|name| &name.certificate))
         .collect()
@@ -295,7 +299,7 @@ fn secrets(plan: &Plan, folder: &str) -> String {
 
 /// The commands that print each Secret with the values that an operator has in files, and one of these files. `folder` has the
 /// generated files of the cluster.
-pub(super) fn creations(plan: &Plan, folder: &str) -> Vec<(String, String)> {
+pub(super) fn secret_creation_commands(plan: &Plan, folder: &str) -> Vec<(String, String)> {
     let space = namespace(plan.identity());
     let create = |args: &[&str]| {
         let kubectl = ["kubectl", "-n", &space, "create", "secret"];
@@ -308,22 +312,26 @@ pub(super) fn creations(plan: &Plan, folder: &str) -> Vec<(String, String)> {
         let from = format!("--from-env-file={file}");
         all.push((file, create(&["generic", SECRETS, &from])));
     }
-    for name in provided(plan) {
+    for name in provided_secret_names(plan) {
         let [chain, key] = ["crt", "key"].map(|end| format!("{folder}/provided/{name}/tls.{end}"));
         let from = [format!("--cert={chain}"), format!("--key={key}")];
-        let line = create(&["tls", &certificate(name), &from[0], &from[1]]);
+        let line = create(&["tls", &certificate_secret_name(name), &from[0], &from[1]]);
         all.push((key, line));
     }
-    all.extend(super::login::creations(plan, folder));
+    all.extend(super::login::secret_creation_commands(plan, folder));
     let (mut holders, mut seen) = (holders(&K3s, plan), BTreeSet::new());
-    holders.retain(|own| seen.insert((own.workload.is_of_hosts(), secret(own.workload))));
-    all.extend(holders.iter().map(|holder| creation(plan, holder, folder)));
+    holders.retain(|own| seen.insert((own.workload.is_per_host(), tls_secret_name(own.workload))));
+    all.extend(
+        holders
+            .iter()
+            .map(|holder| secret_creation_command(plan, holder, folder)),
+    );
     all
 }
 
 /// For each Secret that cert-manager does not write: a file with its values, and the command that prints it as YAML.
 pub fn secret_manifests(plan: &Plan, folder: &str) -> Vec<(String, String)> {
-    let mut all = creations(plan, folder);
+    let mut all = secret_creation_commands(plan, folder);
     for name in acme::certificates(plan) {
         all.retain(|(file, _)| *file != format!("{folder}/provided/{name}/tls.key"));
     }

@@ -5,9 +5,9 @@
 use serde_json::Value;
 
 use crate::plan::{Kind, Member, Plan, Workload};
-use crate::targets::k3s::address::{host_namespace, namespace, pod};
-use crate::targets::k3s::fields::{MEMBER, SECRETS, certificate};
-use crate::targets::k3s::start::creations;
+use crate::targets::k3s::address::{host_namespace, namespace, pod_name};
+use crate::targets::k3s::fields::{MEMBER_LABEL, SECRETS, certificate_secret_name};
+use crate::targets::k3s::start::secret_creation_commands;
 use crate::targets::k3s::{K3s, acme, middleware};
 use crate::targets::shell;
 use crate::yaml;
@@ -17,17 +17,17 @@ pub(super) const KINDS: &str = "deployments,statefulsets,daemonsets,jobs,cronjob
                                 networkpolicies,ingresses,poddisruptionbudgets,roles,rolebindings";
 
 /// The kinds that only clusters with collectors have. Kubernetes does not know them without their operator.
-const MONITORS: &str = "podmonitors,prometheusrules";
+const MONITOR_KINDS: &str = "podmonitors,prometheusrules";
 
 /// Prints a comma and the name of each object.
-const NAMES: &str = "jsonpath={range .items[*]},{.metadata.name}{end}";
+const NAMES_FORMAT: &str = "jsonpath={range .items[*]},{.metadata.name}{end}";
 
 /// Prints every object that would change as a whole, with its changes. `KUBECTL_EXTERNAL_DIFF` also replaces a program that the
 /// operator prefers.
-const DIFF: &str = "KUBECTL_EXTERNAL_DIFF='diff -N -U1000000' kubectl diff -f";
+const DIFF_COMMAND: &str = "KUBECTL_EXTERNAL_DIFF='diff -N -U1000000' kubectl diff -f";
 
 /// The exit code for differences, which are an answer here.
-const ANSWERED: &str = "|| [ $? -eq 1 ]";
+const ALLOW_DIFF_EXIT_CODE: &str = "|| [ $? -eq 1 ]";
 
 /// A Secret whose values an operator has in files.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,71 +36,77 @@ pub struct ProvidedSecret {
     pub file: String,
     /// Whether it has the variables of members, which only a rotation may change.
     pub has_variables: bool,
-    /// The line that compares it with Kubernetes. [`versions`] reads the answer, in which values are hidden.
-    pub compare: String,
+    /// The line that compares it with Kubernetes. [`parse_diff`] reads the answer, in which values are hidden.
+    pub compare_command: String,
     /// The line that gives Kubernetes the values.
     pub apply_command: String,
     /// The lines that print `differs` if Kubernetes has other values, and fail if that cannot be told. They change nothing.
-    pub differs: String,
+    pub differs_commands: String,
 }
 
 /// [`K3s::difference`] for several manifests.
 pub fn kubectl_diff(manifests: &[String]) -> String {
     let quoted = manifests.iter().map(|path| shell::line([path.as_str()]));
-    format!("{DIFF} {} {ANSWERED}", Vec::from_iter(quoted).join(" -f "))
+    format!(
+        "{DIFF_COMMAND} {} {ALLOW_DIFF_EXIT_CODE}",
+        Vec::from_iter(quoted).join(" -f ")
+    )
 }
 
 /// The Secrets that cert-manager has to write, and the command that gives it the Issuers.
 pub fn ordered_secrets(plan: &Plan) -> (Vec<String>, String) {
-    let names = acme::certificates(plan).iter().map(certificate);
+    let names = acme::certificates(plan).iter().map(certificate_secret_name);
     (names.collect(), acme::apply_issuers(plan))
 }
 
 impl K3s {
-    /// The line that lists the objects of a cluster, as [`listed`] reads them.
-    pub fn state(plan: &Plan) -> String {
+    /// The line that lists the objects of a cluster, as [`parse_object_list`] reads them.
+    pub fn state_command(plan: &Plan) -> String {
         let kinds = match plan.collectors {
-            Some(_) => format!("pods,{KINDS},{MONITORS}"),
+            Some(_) => format!("pods,{KINDS},{MONITOR_KINDS}"),
             None => format!("pods,{KINDS}"),
         };
         let identity = plan.identity();
-        let of_hosts = plan.workloads.iter().any(Workload::is_of_hosts);
+        let of_hosts = plan.workloads.iter().any(Workload::is_per_host);
         let host_namespace_name = of_hosts.then(|| host_namespace(identity));
-        let spaces = std::iter::once(namespace(identity)).chain(host_namespace_name);
+        let namespaces = std::iter::once(namespace(identity)).chain(host_namespace_name);
         // Traefik may not be installed yet.
         let of_edge = match plan.edges.is_empty() {
             true => String::new(),
             false => format!(
-                "\"$(kubectl get crd --ignore-not-found {} -o '{NAMES}')\"",
+                "\"$(kubectl get crd --ignore-not-found {} -o '{NAMES_FORMAT}')\"",
                 middleware::KINDS
             ),
         };
-        let lines = spaces.map(|space| format!("kubectl -n {space} get {kinds}{of_edge} -o json"));
+        let lines =
+            namespaces.map(|space| format!("kubectl -n {space} get {kinds}{of_edge} -o json"));
         lines.collect::<Vec<_>>().join(" && ")
     }
 
     /// The Secrets whose values an operator has in files. `folder` has the generated files of the cluster.
     pub fn secrets(plan: &Plan, folder: &str) -> Vec<ProvidedSecret> {
-        let typed = creations(plan, &format!("generated/{}", plan.folder));
-        let secrets = creations(plan, folder).into_iter().zip(typed);
-        let secrets = secrets.map(|((file, create), (_, typed))| ProvidedSecret {
+        let commands = secret_creation_commands(plan, &format!("generated/{}", plan.folder));
+        let secrets = secret_creation_commands(plan, folder)
+            .into_iter()
+            .zip(commands);
+        let secrets = secrets.map(|((file, create), (_, commands))| ProvidedSecret {
             // 1 is a difference, and more is a failure.
-            differs: format!(
+            differs_commands: format!(
                 "made=$({create}) || exit 2\nprintf '%s\\n' \"$made\" | kubectl diff -f - > /dev/null || {{ [ $? -eq 1 ] && echo differs; }}"
             ),
             has_variables: file == format!("{folder}/k3s/.env"),
             file,
             // Without a Secret, `kubectl diff` would find no difference.
-            compare: format!(
-                "made=$({create}) || exit 2; printf '%s\\n' \"$made\" | {DIFF} - {ANSWERED}"
+            compare_command: format!(
+                "made=$({create}) || exit 2; printf '%s\\n' \"$made\" | {DIFF_COMMAND} - {ALLOW_DIFF_EXIT_CODE}"
             ),
-            apply_command: format!("{typed} | kubectl apply -f -"),
+            apply_command: format!("{commands} | kubectl apply -f -"),
         });
         secrets.collect()
     }
 
     /// The line that tells since when Kubernetes has the values of today: times, each as pods have the one of their creation.
-    pub fn applied_since(plan: &Plan) -> String {
+    pub fn applied_since_command(plan: &Plan) -> String {
         let space = namespace(plan.identity());
         let times = "jsonpath={.metadata.managedFields[*].time}";
         let get = ["kubectl", "-n", &space, "get", "secret", SECRETS];
@@ -108,7 +114,7 @@ impl K3s {
     }
 
     /// The line that prints the secrets that Kubernetes has, as `NAME=value`.
-    pub fn variables(plan: &Plan) -> String {
+    pub fn read_secrets_command(plan: &Plan) -> String {
         let lines = r#"go-template={{range $name, $value := .data}}{{$name}}={{base64decode $value}}{{"\n"}}{{end}}"#;
         let space = namespace(plan.identity());
         shell::line([
@@ -117,32 +123,32 @@ impl K3s {
     }
 
     /// The line that gives Kubernetes all manifests of a cluster.
-    pub fn apply(plan: &Plan) -> String {
+    pub fn apply_command(plan: &Plan) -> String {
         format!("kubectl apply -k generated/{}/k3s", plan.folder)
     }
 
     /// The member to which a pod belongs; `None` if it is a task's, or if its member is not described.
-    pub fn member<'p>(plan: &'p Plan, listed: &Value) -> Option<&'p Member> {
+    pub fn member_of_pod<'p>(plan: &'p Plan, listed: &Value) -> Option<&'p Member> {
         let metadata = &listed["metadata"];
         let group = metadata["labels"]["app.kubernetes.io/name"].as_str()?;
         let mut groups = plan.workloads.iter();
         let group = groups.find(|known| known.name.as_str() == group)?;
         // The pods of a Deployment have generated names.
-        let own = metadata["labels"][plan.identity().mark(MEMBER)].as_str();
+        let own = metadata["labels"][plan.identity().kubernetes_label(MEMBER_LABEL)].as_str();
         let own = own.or_else(|| metadata["name"].as_str())?;
         let mut members = group.members.iter().filter(|_| group.kind == Kind::Service);
-        members.find(|member| match member.of_host {
+        members.find(|member| match member.is_host_bound {
             true => listed["spec"]["nodeName"] == member.host.as_str(),
-            false => pod(group, member) == own,
+            false => pod_name(group, member) == own,
         })
     }
 }
 
-/// The objects in the answer to [`K3s::state`].
+/// The objects in the answer to [`K3s::state_command`].
 ///
 /// # Errors
 /// The reason why it is no list of objects.
-pub fn listed(answer: &str) -> Result<Vec<Value>, String> {
+pub fn parse_object_list(answer: &str) -> Result<Vec<Value>, String> {
     let mut objects = Vec::new();
     for list in serde_json::Deserializer::from_str(answer).into_iter::<Value>() {
         let mut list = list.map_err(|error| error.to_string())?;
@@ -158,7 +164,7 @@ pub fn listed(answer: &str) -> Result<Vec<Value>, String> {
 ///
 /// # Errors
 /// The reason why the answer cannot be read.
-pub fn versions(answer: &str) -> Result<Vec<[Value; 2]>, String> {
+pub fn parse_diff(answer: &str) -> Result<Vec<[Value; 2]>, String> {
     let mut versions = Vec::new();
     let mut lines = answer.lines();
     while let Some(line) = lines.next() {
@@ -166,9 +172,9 @@ pub fn versions(answer: &str) -> Result<Vec<[Value; 2]>, String> {
         let Some(ranges) = line.strip_prefix("@@ ") else {
             continue;
         };
-        let mut left = lengths(ranges);
+        let mut remaining = hunk_lengths(ranges);
         let mut texts = [String::new(), String::new()];
-        while left != [0, 0] {
+        while remaining != [0, 0] {
             let line = lines.next().ok_or("the differences end too early")?;
             let (mark, text) = line.split_at_checked(1).unwrap_or((" ", ""));
             let is_in = match mark {
@@ -182,7 +188,7 @@ pub fn versions(answer: &str) -> Result<Vec<[Value; 2]>, String> {
                 if is_in[at] {
                     texts[at] += text;
                     texts[at].push('\n');
-                    left[at] = left[at].saturating_sub(1);
+                    remaining[at] = remaining[at].saturating_sub(1);
                 }
             }
         }
@@ -192,7 +198,7 @@ pub fn versions(answer: &str) -> Result<Vec<[Value; 2]>, String> {
 }
 
 /// The numbers of lines in `-1,15 +1,16 @@`. A single line has no number.
-fn lengths(ranges: &str) -> [usize; 2] {
+fn hunk_lengths(ranges: &str) -> [usize; 2] {
     let mut lengths = ranges.split(' ').map(|range| match range.split_once(',') {
         Some((_, length)) => length.parse().unwrap_or_default(),
         None => 1,
@@ -205,10 +211,10 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::fixture::{NODES, Web, cluster, in_pods, plan};
+    use crate::fixture::{NODES, Web, cluster, plan, with_pods_target};
 
     /// As `kubectl` 1.32 answers about a Secret, one that is not there, and a policy that is not there.
-    const ANSWER: &str = "\
+    const SAMPLE_DIFF: &str = "\
 diff -N -U1000000 /tmp/LIVE-4150058873/v1.Secret.lurus-test.variables /tmp/MERGED-35375990/v1.Secret.lurus-test.variables
 --- /tmp/LIVE-4150058873/v1.Secret.lurus-test.variables\t2026-12-20 23:14:35.128652588 +0000
 +++ /tmp/MERGED-35375990/v1.Secret.lurus-test.variables\t2026-12-20 23:14:35.128652588 +0000
@@ -241,7 +247,7 @@ diff -N -U1000000 /tmp/LIVE-2697240512/v1.ConfigMap.lurus-test.a /tmp/MERGED-309
 
     #[test]
     fn both_versions_of_each_object_are_read() {
-        let versions = versions(ANSWER).unwrap();
+        let versions = parse_diff(SAMPLE_DIFF).unwrap();
         let [changed, created, new] = &versions[..] else {
             panic!("{versions:?}");
         };
@@ -251,26 +257,29 @@ diff -N -U1000000 /tmp/LIVE-2697240512/v1.ConfigMap.lurus-test.a /tmp/MERGED-309
         assert!(created[0].is_null() && new[0].is_null());
         assert_eq!(created[1]["kind"], "Secret");
         assert_eq!(new[1]["data"]["text"], "@@ -1 +1 @@\n\n-- one\n");
-        let cut = ANSWER.strip_suffix("+    -- one\n").unwrap();
-        assert!(super::versions(cut).is_err());
-        assert!(super::versions("").unwrap().is_empty());
+        let cut = SAMPLE_DIFF.strip_suffix("+    -- one\n").unwrap();
+        assert!(super::parse_diff(cut).is_err());
+        assert!(super::parse_diff("").unwrap().is_empty());
     }
 
     #[test]
     fn objects_of_several_namespaces_are_listed() {
         let answer = "{\"items\": [1, 2], \"kind\": \"List\"}\n{\"items\": [3]}\n{\"items\": []}\n";
-        assert_eq!(listed(answer).unwrap(), [json!(1), json!(2), json!(3)]);
-        assert!(listed("{\"items\": [").is_err());
+        assert_eq!(
+            parse_object_list(answer).unwrap(),
+            [json!(1), json!(2), json!(3)]
+        );
+        assert!(parse_object_list("{\"items\": [").is_err());
     }
 
     #[test]
     fn a_pod_belongs_to_a_member() {
-        let mut cluster = in_pods(cluster());
+        let mut cluster = with_pods_target(cluster());
         cluster.add(Web::new("web").on(NODES).each(2));
         let plan = plan(&cluster, "k3s");
         let member = |name: &str, labels: Value| {
             let listed = json!({"metadata": {"name": name, "labels": labels}});
-            K3s::member(&plan, &listed).map(|member| member.name.to_string())
+            K3s::member_of_pod(&plan, &listed).map(|member| member.name.to_string())
         };
         let group = || json!({"app.kubernetes.io/name": "web"});
         assert_eq!(member("web-3", group()).as_deref(), Some("web-3"));

@@ -10,7 +10,8 @@ use crate::literal::{Ip, Name};
 use crate::model::Identity;
 use crate::plan::{Index, Member, Piece, Plan, SecretEncoding, Symbol, Text, Workload};
 use crate::targets::k3s::address::{
-    any, fixed, has_fixed, is_deployment, of_member, of_service, pod,
+    any_member_service, fixed_addresses, has_fixed_addresses, is_deployment, member_address,
+    pod_name, service_fqdn,
 };
 use crate::targets::referents::port;
 
@@ -25,13 +26,13 @@ pub(super) const NODE_NAME_VARIABLE: &str = "HOST";
 pub(super) const POD_IP_VARIABLE: &str = "IP";
 
 /// The label with the number of a pod in its group.
-pub(super) const POD_INDEX: &str = "apps.kubernetes.io/pod-index";
+pub(super) const POD_INDEX_LABEL: &str = "apps.kubernetes.io/pod-index";
 
 /// A plan, with the values that are computed once for all of it.
 pub(super) struct SymbolResolver<'a> {
     pub(super) plan: &'a Plan,
     pub(super) index: Index<'a>,
-    pub(super) fixed: BTreeMap<Name, Ip>,
+    pub(super) fixed_addresses: BTreeMap<Name, Ip>,
     /// The Job of each migration that has been rendered, by its group.
     pub(super) migrations: BTreeMap<Name, String>,
 }
@@ -40,7 +41,7 @@ pub(super) struct SymbolResolver<'a> {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Templated {
     pub(super) text: String,
-    pub(super) refers: BTreeSet<Reference>,
+    pub(super) references: BTreeSet<Reference>,
 }
 
 /// A variable that Kubernetes sets in each pod.
@@ -54,7 +55,7 @@ pub(super) enum Reference {
 
 impl Reference {
     pub(super) fn variable(&self, cluster: Identity<'_>) -> String {
-        let reserved = cluster.reserved();
+        let reserved = cluster.reserved_env_prefix();
         match self {
             Self::Field(name, _) => format!("{reserved}{name}"),
             Self::Secret(key) => format!("{reserved}SECRET_{key}"),
@@ -67,13 +68,18 @@ impl<'a> SymbolResolver<'a> {
         Self {
             plan,
             index: Index::of(plan),
-            fixed: fixed(plan).addresses,
+            fixed_addresses: fixed_addresses(plan).addresses,
             migrations: BTreeMap::new(),
         }
     }
 
     /// The value of a symbol in a file that one member reads.
-    pub(super) fn in_file(&self, workload: &Workload, member: &Member, symbol: &Symbol) -> String {
+    pub(super) fn resolve_in_file(
+        &self,
+        workload: &Workload,
+        member: &Member,
+        symbol: &Symbol,
+    ) -> String {
         let cluster = self.plan.identity();
         match symbol {
             Symbol::OwnName => member.name.to_string(),
@@ -81,10 +87,10 @@ impl<'a> SymbolResolver<'a> {
             Symbol::OwnHost => member.host.to_string(),
             // Only its own health check names it.
             Symbol::OwnAddress if is_deployment(self.plan, workload) => "127.0.0.1".to_owned(),
-            Symbol::OwnAddress => of_member(cluster, &workload.name, member),
-            Symbol::OwnIp if member.of_host => member.address.to_string(),
+            Symbol::OwnAddress => member_address(cluster, &workload.name, member),
+            Symbol::OwnIp if member.is_host_bound => member.address.to_string(),
             Symbol::OwnIp => self
-                .fixed
+                .fixed_addresses
                 .get(&member.name)
                 .expect("a workload that names its own IP asks for a stable address")
                 .to_string(),
@@ -103,20 +109,20 @@ impl<'a> SymbolResolver<'a> {
             }
             Symbol::BesidePort(other, name) => self.port_of(other, name),
             Symbol::EachBeside(other, name) => {
-                let service = of_service(cluster, &any(other));
+                let service = service_fqdn(cluster, &any_member_service(other));
                 format!("{service}:{}", self.port_of(other, name))
             }
             Symbol::Outside(other, name) | Symbol::Inside(other, name) => {
                 let (of, other) = self.index.named(other);
-                let address = of_member(cluster, &of.name, other);
+                let address = member_address(cluster, &of.name, other);
                 format!("{address}:{}", port(other, name))
             }
             Symbol::Lasting(other, name) => {
                 let (of, other) = self.index.named(other);
-                let address = if has_fixed(of) {
-                    of_service(cluster, &pod(of, other))
+                let address = if has_fixed_addresses(of) {
+                    service_fqdn(cluster, &pod_name(of, other))
                 } else {
-                    of_member(cluster, &of.name, other)
+                    member_address(cluster, &of.name, other)
                 };
                 format!("{address}:{}", port(other, name))
             }
@@ -154,20 +160,20 @@ impl<'a> SymbolResolver<'a> {
         let cluster = self.plan.identity();
         let refer = |out: &mut Templated, reference: Reference| {
             out.text += &format!("$({})", reference.variable(cluster));
-            out.refers.insert(reference);
+            out.references.insert(reference);
         };
         let field = |variable, field: &str| Reference::Field(variable, field.to_owned());
         let index = || {
             field(
                 POD_INDEX_VARIABLE,
-                &format!("metadata.labels['{POD_INDEX}']"),
+                &format!("metadata.labels['{POD_INDEX_LABEL}']"),
             )
         };
-        let of_hosts = workload.is_of_hosts();
+        let of_hosts = workload.is_per_host();
         let several = members.len() > 1;
         // Pods of a StatefulSet have the names of their members; pods of per-host agents do not.
         let numbered = several && !of_hosts;
-        let called_after_hosts = || {
+        let named_after_hosts = || {
             let mut members = members.iter();
             members
                 .all(|member| member.name.as_str() == format!("{}-{}", workload.name, member.host))
@@ -185,7 +191,7 @@ impl<'a> SymbolResolver<'a> {
             Symbol::OwnAddress if several && of_hosts => {
                 refer(out, field(POD_IP_VARIABLE, "status.podIP"))
             }
-            Symbol::OwnName if several && of_hosts && called_after_hosts() => {
+            Symbol::OwnName if several && of_hosts && named_after_hosts() => {
                 out.text += &format!("{}-", workload.name);
                 refer(out, field(NODE_NAME_VARIABLE, "spec.nodeName"));
             }
@@ -193,7 +199,7 @@ impl<'a> SymbolResolver<'a> {
             Symbol::OwnIndex if numbered => refer(out, index()),
             Symbol::OwnAddress if numbered => {
                 refer(out, field(POD_NAME_VARIABLE, "metadata.name"));
-                let service = of_service(cluster, workload.name.as_str());
+                let service = service_fqdn(cluster, workload.name.as_str());
                 out.text += &format!(".{service}");
             }
             Symbol::Beside(other, _) | Symbol::BesideAddress(other, _)
@@ -202,7 +208,7 @@ impl<'a> SymbolResolver<'a> {
                 // One text fits all members only if the n-th member is on the same host as the n-th of the other group.
                 let colocated = |member: &Member| self.index.member_on_host(other, &member.host);
                 let in_step = members.iter().all(|member| {
-                    let colocated = colocated(member).filter(|colocated| !colocated.of_host);
+                    let colocated = colocated(member).filter(|colocated| !colocated.is_host_bound);
                     colocated.is_some_and(|colocated| colocated.index == member.index)
                 });
                 if !in_step {
@@ -210,7 +216,7 @@ impl<'a> SymbolResolver<'a> {
                 }
                 out.text += &format!("{other}-");
                 refer(out, index());
-                out.text += &format!(".{}", of_service(cluster, other.as_str()));
+                out.text += &format!(".{}", service_fqdn(cluster, other.as_str()));
                 if let Symbol::Beside(_, name) = symbol {
                     out.text += &format!(":{}", self.port_of(other, name));
                 }
@@ -229,7 +235,7 @@ impl<'a> SymbolResolver<'a> {
             | Symbol::Outside(..)
             | Symbol::Inside(..)
             | Symbol::Lasting(..) => {
-                let of = |member| self.in_file(workload, member, symbol);
+                let of = |member| self.resolve_in_file(workload, member, symbol);
                 let texts: BTreeSet<String> = members.iter().map(of).collect();
                 let mut texts = texts.into_iter();
                 let (Some(text), None) = (texts.next(), texts.next()) else {
@@ -243,7 +249,7 @@ impl<'a> SymbolResolver<'a> {
 
     /// A word of a health check command that runs inside a pod. Only variables with a value in the template are set there.
     /// `None` if the word needs a value that differs between members.
-    pub(super) fn probed(
+    pub(super) fn resolve_probe_arg(
         &self,
         workload: &Workload,
         members: &[Member],
@@ -258,7 +264,7 @@ impl<'a> SymbolResolver<'a> {
                 Piece::Placeholder(symbol) => {
                     let mut templated = Templated::default();
                     self.template(workload, members, symbol, &mut templated)?;
-                    if !templated.refers.is_empty() {
+                    if !templated.references.is_empty() {
                         return None;
                     }
                     out += &templated.text;
@@ -279,9 +285,9 @@ impl<'a> SymbolResolver<'a> {
     ) -> String {
         let cluster = self.plan.identity();
         if !self.is_of_same_component(workload, other) {
-            return of_service(cluster, &any(other));
+            return service_fqdn(cluster, &any_member_service(other));
         }
-        of_member(
+        member_address(
             cluster,
             other,
             self.index.local_member(other, port, &member.host),
@@ -302,13 +308,13 @@ impl<'a> SymbolResolver<'a> {
 }
 
 /// The symbols in a workload's variables and commands.
-pub(super) fn of_template(workload: &Workload) -> BTreeSet<&Symbol> {
+pub(super) fn template_symbols(workload: &Workload) -> BTreeSet<&Symbol> {
     let texts = workload.arguments().chain(workload.env.values());
     texts.flat_map(Text::placeholders).collect()
 }
 
 /// The symbols in a workload's files.
-pub(super) fn of_files(workload: &Workload) -> BTreeSet<Symbol> {
+pub(super) fn file_symbols(workload: &Workload) -> BTreeSet<Symbol> {
     let files = workload.all_config().flat_map(|dir| &dir.files);
     files.flat_map(|file| file.body.placeholders()).collect()
 }

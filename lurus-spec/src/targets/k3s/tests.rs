@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 
 use super::K3s;
-use super::address::fixed;
+use super::address::fixed_addresses;
 use super::dockerfile::image_builds;
 use super::host_reserves::kubelet_reserved;
 use super::script::{Script, TEMPLATE};
@@ -9,7 +9,9 @@ use super::symbols::{Reference, SymbolResolver};
 use super::topology::{Nodes, Release};
 use crate::component::Cluster;
 use crate::file_tree::TreePath;
-use crate::fixture::{NODES, SIX, Web, cluster, cluster_of_six, file, in_pods, plan, with_images};
+use crate::fixture::{
+    NODES, SIX_NODES, Web, cluster, cluster_of_six, file, plan, with_images, with_pods_target,
+};
 use crate::literal::Name;
 use crate::plan::{
     Body, Build, ConfigDir, ConfigFile, Cost, Election, KeyCost, Kind, MemberAction, Plan,
@@ -21,16 +23,16 @@ use crate::template::check_against;
 /// Six web servers, two on each host.
 #[track_caller]
 fn servers() -> Cluster {
-    let mut cluster = in_pods(cluster());
+    let mut cluster = with_pods_target(cluster());
     cluster.add(Web::new("web").on(NODES).each(2));
     cluster
 }
 
 /// A web server on each of six hosts.
 #[track_caller]
-fn six() -> Cluster {
-    let mut cluster = in_pods(cluster_of_six());
-    cluster.add(Web::new("web").on(SIX));
+fn six_hosts() -> Cluster {
+    let mut cluster = with_pods_target(cluster_of_six());
+    cluster.add(Web::new("web").on(SIX_NODES));
     cluster
 }
 
@@ -39,7 +41,7 @@ fn web() -> Name {
 }
 
 /// Their plan with something else about the group.
-fn changed(change: impl FnOnce(&mut Workload)) -> Plan {
+fn plan_with(change: impl FnOnce(&mut Workload)) -> Plan {
     let mut plan = plan(&servers(), "k3s");
     let group = plan.workloads.iter_mut().find(|group| group.name == web());
     change(group.unwrap());
@@ -48,10 +50,10 @@ fn changed(change: impl FnOnce(&mut Workload)) -> Plan {
 
 /// A text of the template of the group.
 fn templated(plan: &Plan, text: &str) -> Option<(String, BTreeSet<Reference>)> {
-    let filler = SymbolResolver::of(plan);
+    let resolver = SymbolResolver::of(plan);
     let group = plan.workload(&web()).unwrap();
-    let templated = filler.templated(group, &group.members, &Text::from(text))?;
-    Some((templated.text, templated.refers))
+    let templated = resolver.templated(group, &group.members, &Text::from(text))?;
+    Some((templated.text, templated.references))
 }
 
 #[test]
@@ -90,16 +92,16 @@ fn one_template_says_what_differs_by_variables() {
 
 #[test]
 fn a_member_alone_in_its_group_is_called_by_its_name() {
-    let plan = changed(|group| group.members.truncate(1));
+    let plan = plan_with(|group| group.members.truncate(1));
     let (text, refers) = templated(&plan, &Symbol::OwnName.token()).unwrap();
     assert_eq!((text.as_str(), refers.len()), ("web-1", 0));
 }
 
 #[test]
 fn members_with_a_lasting_address_have_a_service() {
-    let plan = changed(|group| group.stable_address = true);
-    let fixed = fixed(&plan);
-    assert!(fixed.without.is_empty());
+    let plan = plan_with(|group| group.stable_address = true);
+    let fixed = fixed_addresses(&plan);
+    assert!(fixed.without_address.is_empty());
     let addresses: BTreeSet<_> = fixed.addresses.values().collect();
     assert_eq!(addresses.len(), 6, "nobody shares one");
     assert!(
@@ -131,7 +133,7 @@ fn a_pod_is_called_as_its_member() {
         K3s.address(plan.identity(), &web(), member),
         "web-3.web.lurus-test.svc.cluster.local"
     );
-    let command = |act| K3s.command(&plan, member, &act);
+    let command = |action| K3s.command(&plan, member, &action);
     assert_eq!(
         command(MemberAction::Run(vec![
             "web".to_owned(),
@@ -145,20 +147,24 @@ fn a_pod_is_called_as_its_member() {
 #[test]
 fn one_member_is_stopped_while_the_others_run_on() {
     let alike = plan(&servers(), "k3s");
-    let check = |plan: &Plan, act: MemberAction, expected: Option<&str>| {
+    let check = |plan: &Plan, action: MemberAction, expected: Option<&str>| {
         let member = &plan.workload(&web()).unwrap().members[0];
-        assert_eq!(K3s.command(plan, member, &act).as_deref(), expected);
+        assert_eq!(K3s.command(plan, member, &action).as_deref(), expected);
     };
     let typed = |rest: &str| format!("sh generated/test/k3s/member.sh {rest}");
     check(&alike, MemberAction::Stop, Some(&typed("stop web-1")));
     check(&alike, MemberAction::Start, Some(&typed("start web-1")));
     check(&alike, MemberAction::Restart, Some(&typed("restart web-1")));
-    check(&alike, MemberAction::Erase, Some(&typed("erase web-1")));
+    check(
+        &alike,
+        MemberAction::EraseVolumes,
+        Some(&typed("erase web-1")),
+    );
     let instead =
-        || MemberAction::Instead(vec!["web".into(), Symbol::OwnName.into(), "a b".into()]);
+        || MemberAction::RunOneOff(vec!["web".into(), Symbol::OwnName.into(), "a b".into()]);
     let line = typed("instead web-1 web web-1 'a b'");
     check(&alike, instead(), Some(&line));
-    let scheduled = changed(|group| {
+    let scheduled = plan_with(|group| {
         let runs = TaskRuns::new("03:00".parse().unwrap(), None);
         group.kind = Kind::Scheduled(Box::new(runs));
     });
@@ -166,7 +172,7 @@ fn one_member_is_stopped_while_the_others_run_on() {
     check(&scheduled, instead(), Some(&line));
     check(&scheduled, MemberAction::Stop, None);
     // The first member has a Deployment of its own if it differs.
-    let first = changed(|group| {
+    let first = plan_with(|group| {
         let differs = Symbol::FirstElse("a".to_owned(), "b".to_owned());
         group.env.insert("ROLE".parse().unwrap(), differs.into());
     });
@@ -188,7 +194,7 @@ fn one_member_is_stopped_while_the_others_run_on() {
              kubectl -n lurus-test rollout status --timeout=15m deployment/web-1",
         ),
     );
-    check(&first, MemberAction::Erase, None);
+    check(&first, MemberAction::EraseVolumes, None);
 }
 
 #[test]
@@ -208,17 +214,18 @@ fn the_script_reads_what_it_is_given() {
 
 #[test]
 fn an_election_is_forgotten_with_its_records() {
-    let plan = changed(|group| {
+    let plan = plan_with(|group| {
         group.election = Some(Election {
             scope: "test-web".to_owned(),
             lock: "test-web".to_owned(),
             records: vec!["test-web-sync".to_owned()],
-            marks: Vec::new(),
+            labels: Vec::new(),
         });
     });
     let member = &plan.workload(&web()).unwrap().members[0];
     assert_eq!(
-        K3s.command(&plan, member, &MemberAction::Forget).unwrap(),
+        K3s.command(&plan, member, &MemberAction::ClearElectionState)
+            .unwrap(),
         "kubectl -n lurus-test delete --ignore-not-found endpoints test-web test-web-sync"
     );
 }
@@ -226,7 +233,7 @@ fn an_election_is_forgotten_with_its_records() {
 /// Several workloads may run one image that no registry has.
 #[test]
 fn an_image_is_built_once() {
-    let mut plan = changed(|group| {
+    let mut plan = plan_with(|group| {
         let dockerfile = "FROM web\n".to_owned();
         group.build = Some(Build { dockerfile });
     });
@@ -238,7 +245,10 @@ fn an_image_is_built_once() {
         panic!("{} recipes", recipes.len());
     };
     assert_eq!(
-        (dockerfile.folder(&plan).as_str(), dockerfile.users.len()),
+        (
+            dockerfile.folder(&plan).as_str(),
+            dockerfile.workloads.len()
+        ),
         ("build/web", 2)
     );
     let steps = K3s.start(&plan);
@@ -250,13 +260,13 @@ fn an_image_is_built_once() {
 
 #[test]
 fn a_task_is_run_again_by_its_label() {
-    let plan = changed(|group| {
+    let plan = plan_with(|group| {
         group.members.truncate(1);
         group.kind = Kind::Task { after: Vec::new() };
     });
     let member = &plan.workload(&web()).unwrap().members[0];
     assert_eq!(
-        K3s.command(&plan, member, &MemberAction::Repeat).unwrap(),
+        K3s.command(&plan, member, &MemberAction::Rerun).unwrap(),
         "kubectl -n lurus-test delete job -l app.kubernetes.io/name=web\n\
          kubectl apply -k generated/test/k3s\n\
          kubectl -n lurus-test wait --for=condition=Complete --timeout=15m job -l app.kubernetes.io/name=web\n\
@@ -274,7 +284,7 @@ fn only_clusters_that_ask_for_it_are_written() {
 
 #[test]
 fn what_is_left_out_on_a_target_is_written_for_the_others() {
-    let mut cluster = in_pods(cluster());
+    let mut cluster = with_pods_target(cluster());
     cluster.add(Web::new("web").on(NODES));
     let other = cluster.add(Web::new("other").on(NODES).port("8081"));
     cluster.omit(&other, "k3s");
@@ -291,7 +301,7 @@ fn what_is_left_out_on_a_target_is_written_for_the_others() {
 
 #[test]
 fn three_servers_are_in_three_zones() {
-    let plan = plan(&six(), "k3s");
+    let plan = plan(&six_hosts(), "k3s");
     let nodes = Nodes::of(&plan).unwrap();
     let names = |hosts: &[(&crate::model::Host, _)]| -> Vec<String> {
         let names = hosts.iter().map(|(host, _)| host.name.to_string());
@@ -303,7 +313,7 @@ fn three_servers_are_in_three_zones() {
 
 #[test]
 fn agents_join_by_way_of_different_servers() {
-    let six = six();
+    let six = six_hosts();
     let asks = |host: &str| {
         let path = format!("k3s/bootstrap/{host}/etc/rancher/k3s/config.yaml");
         let text = file(&six, &path);
@@ -319,12 +329,12 @@ fn agents_join_by_way_of_different_servers() {
 
 #[test]
 fn a_server_that_gets_another_address_is_not_only_started_again() {
-    let compiled = crate::compile(&six()).unwrap();
-    let dear = compiled.tree.iter().filter(|(_, file)| {
+    let compiled = crate::compile(&six_hosts()).unwrap();
+    let costly = compiled.tree.iter().filter(|(_, file)| {
         let cost = file.impact.keys.get("advertise-address");
         matches!(cost, Some(Cost::DataDanger(_))) && file.text.contains("\nadvertise-address: ")
     });
-    let hosts: Vec<&str> = dear
+    let hosts: Vec<&str> = costly
         .filter_map(|(path, _)| path.as_str().split('/').nth(3))
         .collect();
     assert_eq!(hosts, ["node-1", "node-2", "node-3"]);
@@ -332,7 +342,7 @@ fn a_server_that_gets_another_address_is_not_only_started_again() {
 
 #[test]
 fn an_agent_lets_in_less_than_a_server() {
-    let six = six();
+    let six = six_hosts();
     let lets_in = |host: &str, port: u16| {
         let text = file(&six, &format!("k3s/bootstrap/{host}/etc/nftables.conf"));
         let mut lines = text.lines().filter(|line| line.ends_with(" accept"));
@@ -351,7 +361,7 @@ fn an_agent_lets_in_less_than_a_server() {
 
 #[test]
 fn a_server_keeps_back_more_than_an_agent() {
-    let plan = plan(&six(), "k3s");
+    let plan = plan(&six_hosts(), "k3s");
     let nodes = Nodes::of(&plan).unwrap();
     let kept = |name: &str| {
         let host = plan.inventory.host_named(&name.parse().unwrap()).unwrap();
@@ -366,10 +376,10 @@ fn a_server_keeps_back_more_than_an_agent() {
 /// Whose directories are its host's is on each of them, and reached at its address.
 #[test]
 fn what_belongs_to_a_host_is_called_after_it() {
-    let plan = changed(|group| {
+    let plan = plan_with(|group| {
         group.members.truncate(3);
         for member in &mut group.members {
-            member.of_host = true;
+            member.is_host_bound = true;
             member.name = format!("web-{}", member.host).parse().unwrap();
         }
     });
@@ -382,7 +392,7 @@ fn what_belongs_to_a_host_is_called_after_it() {
     assert_eq!(templated(&plan, &Symbol::OwnIndex.token()), None);
     let member = &plan.workload(&web()).unwrap().members[1];
     assert_eq!(K3s.address(plan.identity(), &web(), member), "10.0.1.12");
-    let command = |act| K3s.command(&plan, member, &act).unwrap();
+    let command = |action| K3s.command(&plan, member, &action).unwrap();
     let pod = "kubectl -n lurus-test-host get pod -l app.kubernetes.io/name=web \
                --field-selector spec.nodeName=node-2 -o name";
     assert_eq!(
@@ -407,7 +417,7 @@ fn a_manifest_knows_what_each_file_in_it_costs() {
     };
     let step = || Cost::Procedure("tell the store".into());
     let texts = |files: Vec<ConfigFile>| {
-        let plan = changed(|group| {
+        let plan = plan_with(|group| {
             group.config = vec![ConfigDir {
                 mount: "/etc/web".parse().unwrap(),
                 files,
@@ -420,7 +430,7 @@ fn a_manifest_knows_what_each_file_in_it_costs() {
         });
         let tree = K3s.render(&plan);
         let manifest = tree.get(&TreePath::new("groups/web.yaml").unwrap());
-        manifest.unwrap().impact.texts.clone()
+        manifest.unwrap().impact.embedded_files.clone()
     };
     assert_eq!(texts(Vec::new()).len(), 0);
     let alike = texts(vec![file("ttl 3".to_owned())]);
@@ -463,7 +473,7 @@ fn a_start_waits_for_what_stays_and_for_the_end_of_tasks() {
     let stays = plan(&servers(), "k3s");
     assert!(last(&stays).contains("rollout status --timeout=15m \"$group\""));
     assert!(!last(&stays).contains(ends));
-    let task = changed(|group| group.kind = Kind::Task { after: Vec::new() });
+    let task = plan_with(|group| group.kind = Kind::Task { after: Vec::new() });
     assert!(last(&task).contains(ends));
 }
 
@@ -478,17 +488,20 @@ fn each_cluster_keeps_its_own_token() {
 
 #[test]
 fn the_pods_of_a_group_share_a_secret_with_the_names_of_all() {
-    let plan = changed(|web| {
+    let plan = plan_with(|web| {
         let serves = ServerCertificate {
-            advertises: false,
-            renewal: Cost::Nothing,
-            fronts: Vec::new(),
+            advertises_peers: false,
+            renewal_cost: Cost::Nothing,
+            passthrough_proxies: Vec::new(),
             names: Vec::new(),
             ports: vec![web.members[0].ports[0].name.clone()],
             other_ports: Vec::new(),
         };
         let (trust, serves) = (Cost::Nothing, Some(serves));
-        web.tls = Some(Tls { trust, serves });
+        web.tls = Some(Tls {
+            trust,
+            server_certificate: serves,
+        });
     });
     let [holder] = &holders(&K3s, &plan)[..] else {
         panic!("one for the group");
@@ -529,7 +542,7 @@ fn directories_that_kubectl_cannot_apply_together_get_a_config_map_each() {
                 Cost::Nothing,
             )],
         };
-        let plan = changed(|web| web.config = vec![directory("/one"), directory("/two")]);
+        let plan = plan_with(|web| web.config = vec![directory("/one"), directory("/two")]);
         let files = K3s.render(&plan);
         let both = ["configmaps/web.yaml", "groups/web.yaml"]
             .map(|path| files.get(&TreePath::new(path).unwrap()).unwrap());
@@ -548,7 +561,7 @@ fn directories_that_kubectl_cannot_apply_together_get_a_config_map_each() {
 fn a_directory_that_kubectl_cannot_apply_at_once_is_mounted_from_several_config_maps() {
     // 180,000 bytes in all, and twice as many in JSON.
     let file = |name| ConfigFile::new(name, Body::Verbatim("\"\n".repeat(30_000)), Cost::Nothing);
-    let plan = changed(|web| {
+    let plan = plan_with(|web| {
         web.config = vec![ConfigDir {
             mount: "/one".parse().unwrap(),
             files: vec![file("a"), file("b"), file("c")],

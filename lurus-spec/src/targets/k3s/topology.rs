@@ -7,9 +7,9 @@ use crate::model::Host;
 use crate::plan::Plan;
 
 /// The store that the servers share: the ports for clients and for peers.
-pub(super) const STORE: [Port; 2] = [Port::constant(2379), Port::constant(2380)];
+pub(super) const DATASTORE_PORTS: [Port; 2] = [Port::constant(2379), Port::constant(2380)];
 
-pub(super) const KUBELET: Port = Port::constant(10250);
+pub(super) const KUBELET_PORT: Port = Port::constant(10250);
 
 /// The inventory's name of the image whose tag says which release of K3S hosts get.
 pub(super) const IMAGE: &str = "k3s";

@@ -5,10 +5,10 @@ use crate::plan::{Edge, ExternalServer, Plan, ServedName};
 /// The name of the controller, and also of its Ingress class, its chart and its pods.
 pub(super) const CONTROLLER: &str = "traefik";
 
-pub(super) const SPACE: &str = "kube-system";
+pub(super) const CONTROLLER_NAMESPACE: &str = "kube-system";
 
 /// The prefix of the Ingress annotations for this controller.
-pub(super) const ANNOTATION: &str = "traefik.ingress.kubernetes.io/router";
+pub(super) const ANNOTATION_PREFIX: &str = "traefik.ingress.kubernetes.io/router";
 
 /// Whether a proxy in front may terminate TLS and send its requests to the HTTP port. The redirect there believes it.
 pub(super) fn serves_plaintext(edge: &Edge) -> bool {
@@ -19,7 +19,9 @@ pub(super) fn serves_plaintext(edge: &Edge) -> bool {
 pub(super) fn entry_point(plan: &Plan, remote: &ExternalServer) -> Option<&'static str> {
     let is_served = |served: &ServedName| {
         let before = remote.host.as_str().strip_suffix(served.name.as_str());
-        before.is_some_and(|before| before.is_empty() || served.below && before.ends_with('.'))
+        before.is_some_and(|before| {
+            before.is_empty() || served.includes_subdomains && before.ends_with('.')
+        })
     };
     let edge = plan
         .edges

@@ -5,10 +5,10 @@
 use crate::component::{Check, Rule};
 use crate::plan::Plan;
 use crate::report::Report;
-use crate::targets::k3s::fields::identity;
+use crate::targets::k3s::fields::run_as_ids;
 use crate::targets::k3s::findings::origin;
 
-pub(super) const KNOWN: Rule = Rule {
+pub(super) const NUMERIC_USER_RULE: Rule = Rule {
     code: "L0909",
     ensures: "Ensure every K3S pod has a numeric user ID before it starts.",
     explain: "\
@@ -23,27 +23,27 @@ Otherwise choose one above 10,000, which no user of a host has.
 
     Service::new(\"api\", images::API).user(10001)",
     source: "Kubernetes: `runAsNonRoot`, Pod Security Standards (`restricted`); `verifyRunAsNonRoot` of the kubelet",
-    check: Check::Planned(known),
+    check: Check::Planned(check_numeric_user),
 };
 
-fn known(plan: &Plan, report: &mut Report) {
+fn check_numeric_user(plan: &Plan, report: &mut Report) {
     for workload in &plan.workloads {
         // Another rule refuses a user without a numeric ID.
-        if workload.user.is_some() || identity(workload).is_some() {
+        if workload.user.is_some() || run_as_ids(workload).is_some() {
             continue;
         }
         let Some(origin) = origin(workload) else {
             continue;
         };
         let ordered = &plan.delegated.retained_certificates;
-        let mut mounted = workload.provided.iter();
+        let mut mounted = workload.provided_files.iter();
         let help = if mounted.any(|files| ordered.contains(&files.name)) {
             "the ACME client needs root: write `.certificate(…)` in place of `.acme(…)`, or do not keep the edge on `k3s`"
         } else {
             "write `.user(10001)` on the service, or set `unprivileged` in the workload of your own component"
         };
         report.push(
-            KNOWN
+            NUMERIC_USER_RULE
                 .warning(format!("`{}` has no numeric user ID", workload.name))
                 .primary(
                     origin,

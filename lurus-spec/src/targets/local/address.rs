@@ -10,7 +10,7 @@ use crate::literal::{Cidr, Ip, Name, Port};
 use crate::model::Identity;
 use crate::plan::{Member, Plan, PortName};
 use crate::targets::Names;
-use crate::targets::numbers::spread;
+use crate::targets::numbers::hashed_order;
 
 #[derive(Debug, Default)]
 pub(super) struct Addresses {
@@ -23,7 +23,7 @@ pub(super) struct Addresses {
 }
 
 /// The name by which others reach a member: its own name, followed by the name of the cluster if it needs a dot.
-pub(super) fn of_member(cluster: Identity<'_>, member: &Member) -> String {
+pub(super) fn member_address(cluster: Identity<'_>, member: &Member) -> String {
     match member.full_name {
         true => format!("{}.{}", member.name, cluster.project()),
         false => member.name.to_string(),
@@ -34,7 +34,10 @@ pub(super) fn of_member(cluster: Identity<'_>, member: &Member) -> String {
 pub(super) fn names(plan: &Plan) -> Names<'_> {
     let fixed = addresses(plan).fixed;
     let all = plan.members().map(|(workload, member)| {
-        let mut names = vec![member.name.to_string(), of_member(plan.identity(), member)];
+        let mut names = vec![
+            member.name.to_string(),
+            member_address(plan.identity(), member),
+        ];
         names.extend(fixed.get(&member.name).map(Ip::to_string));
         names.extend((!workload.published.is_empty()).then(|| "127.0.0.1".to_owned()));
         (&member.name, names)
@@ -48,7 +51,7 @@ pub(super) fn dynamic_range(network: &Cidr) -> Option<Cidr> {
 }
 
 /// Distance between the published ports of two members with the same port.
-const STEP: u16 = 100;
+const PORT_STRIDE: u16 = 100;
 
 pub(super) fn addresses(plan: &Plan) -> Addresses {
     let mut out = Addresses::default();
@@ -63,7 +66,7 @@ pub(super) fn addresses(plan: &Plan) -> Addresses {
                     .inventory
                     .bridge(&member.network)
                     .and_then(|(range, gateway)| {
-                        candidates(&range, &member.name).find(|ip| {
+                        candidate_addresses(&range, &member.name).find(|ip| {
                             *ip != gateway && taken.insert((member.network.clone(), *ip))
                         })
                     });
@@ -80,7 +83,7 @@ pub(super) fn addresses(plan: &Plan) -> Addresses {
                 .filter(|port| workload.published.contains(&port.name))
             {
                 let next = next.entry(port.port).or_insert(Some(port.port));
-                let free = std::iter::successors(*next, |port| port.offset(STEP).ok())
+                let free = std::iter::successors(*next, |port| port.offset(PORT_STRIDE).ok())
                     .find(|port| used.insert(*port));
                 *next = free;
                 let key = (member.name.clone(), port.name.clone());
@@ -97,9 +100,9 @@ pub(super) fn addresses(plan: &Plan) -> Addresses {
 }
 
 /// All addresses of the upper half of a network, each once. The name decides which one is first.
-fn candidates(network: &Cidr, name: &Name) -> impl Iterator<Item = Ip> {
+fn candidate_addresses(network: &Cidr, name: &Name) -> impl Iterator<Item = Ip> {
     let half = network.second_half();
     // The last address of the upper half is the network's broadcast address.
     let size = half.map_or(0, |half| (1_u64 << (32 - half.prefix())) - 1);
-    spread(name, size).filter_map(move |nth| half?.nth(u32::try_from(nth).ok()?))
+    hashed_order(name, size).filter_map(move |nth| half?.nth(u32::try_from(nth).ok()?))
 }

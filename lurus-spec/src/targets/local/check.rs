@@ -98,7 +98,7 @@ fn local_ranges(plan: &Plan, report: &mut Report) {
 }
 
 fn check_capacity(plan: &Plan, report: &mut Report) {
-    if let Some(finding) = overflow(plan) {
+    if let Some(finding) = overflow_finding(plan) {
         report.push(finding);
     }
     for workload in plan
@@ -117,7 +117,7 @@ fn check_capacity(plan: &Plan, report: &mut Report) {
 }
 
 /// One finding for all members that get no address or no port: in a large cluster, there are thousands.
-fn overflow(plan: &Plan) -> Option<Diagnostic> {
+fn overflow_finding(plan: &Plan) -> Option<Diagnostic> {
     let addresses = addresses(plan);
     let (no_address, no_port) = (&addresses.without_address, &addresses.without_port);
     let members = no_port.iter().map(|(name, _)| name).chain(no_address);

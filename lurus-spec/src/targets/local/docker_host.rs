@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::literal::{Name, Port};
 use crate::plan::{Index, Member, Plan, PortName, Symbol, Workload};
 use crate::targets::compose::{Delivery, DeployedMember};
-use crate::targets::local::address::{Addresses, addresses, dynamic_range, of_member};
+use crate::targets::local::address::{Addresses, addresses, dynamic_range, member_address};
 use crate::targets::local::machine::PORT_PREFIX;
 use crate::targets::referents::port;
 use crate::yaml::{Node, map, seq};
@@ -26,7 +26,7 @@ impl<'a> DockerHost<'a> {
         }
     }
 
-    /// A [one-off service](DeployedMember::one_off) like the first member, without what only one container can have: its address and ports.
+    /// A [one-off service](DeployedMember::one_off_service) like the first member, without what only one container can have: its address and ports.
     pub(super) fn one_off(&self, plan: &Plan, workload: &Workload, without: &[&str]) -> Node {
         let networks = seq(self.networks(workload).iter().map(Name::to_string));
         let (first, network) = (&workload.members[0], map([("networks", networks)]));
@@ -46,16 +46,16 @@ impl<'a> DockerHost<'a> {
             plan,
             workload,
             member,
-            fill: &|member, symbol| self.fill(member, symbol),
+            fill_symbol: &|member, symbol| self.resolve_symbol(member, symbol),
             is_in_project: &|_| false,
             delivery: Delivery::Replaced,
         };
-        deployed.one_off(network, without)
+        deployed.one_off_service(network, without)
     }
 
     /// A member joins the network on which it listens, and the networks of all members that it connects to.
     pub(super) fn networks(&self, workload: &Workload) -> BTreeSet<Name> {
-        let own = workload.members.iter().map(|member| member.network.clone());
+        let member_networks = workload.members.iter().map(|member| member.network.clone());
         let reached = self
             .plan
             .flows
@@ -63,7 +63,7 @@ impl<'a> DockerHost<'a> {
             .filter(|flow| flow.from == workload.name)
             .filter_map(|flow| self.plan.workload(&flow.to))
             .flat_map(|to| to.members.iter().map(|member| member.network.clone()));
-        own.chain(reached).collect()
+        member_networks.chain(reached).collect()
     }
 
     pub(super) fn connection(
@@ -76,7 +76,7 @@ impl<'a> DockerHost<'a> {
             let is_own = network == &member.network;
             let fixed = self.addresses.fixed.get(&member.name);
             let fixed = fixed.filter(|_| is_own).map(ToString::to_string);
-            let alias = of_member(self.plan.identity(), member);
+            let alias = member_address(self.plan.identity(), member);
             let alias = (member.full_name && is_own).then(|| seq([alias]));
             let entry = Node::empty_map()
                 .with_some("ipv4_address", fixed)
@@ -86,12 +86,12 @@ impl<'a> DockerHost<'a> {
         let ports = member.ports.iter();
         let published = ports.filter(|port| workload.published.contains(&port.name));
         let ports = published.filter_map(|port| {
-            let outside = self.published(member, &port.name)?;
+            let outside = self.published_ports(member, &port.name)?;
             let tcp = format!(
                 "127.0.0.1:${{{PORT_PREFIX}{outside}:-{outside}}}:{}",
                 port.port
             );
-            let udp = port.datagrams.then(|| format!("{tcp}/udp"));
+            let udp = port.has_udp.then(|| format!("{tcp}/udp"));
             Some([tcp].into_iter().chain(udp))
         });
         let sysctls = workload.kernel.iter();
@@ -99,8 +99,8 @@ impl<'a> DockerHost<'a> {
         Node::empty_map()
             .with("hostname", member.name.to_string())
             .with("networks", map(networks))
-            .with_filled("ports", seq(ports.flatten()))
-            .with_filled("sysctls", map(sysctls))
+            .with_non_empty("ports", seq(ports.flatten()))
+            .with_non_empty("sysctls", map(sysctls))
     }
 
     pub(super) fn network(&self, name: &Name) -> Node {
@@ -114,17 +114,17 @@ impl<'a> DockerHost<'a> {
         map([("ipam", map([("config", seq([pool]))]))])
     }
 
-    fn published(&self, member: &Member, port: &PortName) -> Option<&Port> {
+    fn published_ports(&self, member: &Member, port: &PortName) -> Option<&Port> {
         let key = (member.name.clone(), port.clone());
         self.addresses.published.get(&key)
     }
 
-    pub(super) fn fill(&self, member: &Member, symbol: &Symbol) -> String {
+    pub(super) fn resolve_symbol(&self, member: &Member, symbol: &Symbol) -> String {
         let colocated =
             |workload: &Name, port: &str| self.index.local_member(workload, port, &member.host);
         match symbol {
             Symbol::OwnName => member.name.to_string(),
-            Symbol::OwnAddress => of_member(self.plan.identity(), member),
+            Symbol::OwnAddress => member_address(self.plan.identity(), member),
             Symbol::OwnIndex => member.index.to_string(),
             Symbol::OwnHost => member.host.to_string(),
             Symbol::OwnIp => self
@@ -148,7 +148,7 @@ impl<'a> DockerHost<'a> {
             Symbol::Outside(other, name) => {
                 let (_, other) = self.index.named(other);
                 let fixed = self.addresses.fixed.get(&other.name);
-                match (fixed, self.published(other, name)) {
+                match (fixed, self.published_ports(other, name)) {
                     // A member with a fixed address announces that address to its clients, so they must use no other.
                     (Some(ip), _) => format!("{ip}:{}", port(other, name)),
                     (None, Some(published)) => format!("127.0.0.1:{published}"),
@@ -167,7 +167,7 @@ impl<'a> DockerHost<'a> {
             }
             Symbol::EachBeside(workload, name) => self
                 .index
-                .serving(workload, name, &member.host)
+                .serving_members(workload, name, &member.host)
                 .iter()
                 .map(|colocated| format!("{}:{}", colocated.name, port(colocated, name)))
                 .collect::<Vec<_>>()

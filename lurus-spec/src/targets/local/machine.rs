@@ -28,7 +28,7 @@ pub(super) fn script(plan: &Plan, addresses: &Addresses) -> File {
             let Some(number) = addresses.published.get(&key) else {
                 continue;
             };
-            for protocol in ["tcp"].into_iter().chain(port.datagrams.then_some("udp")) {
+            for protocol in ["tcp"].into_iter().chain(port.has_udp.then_some("udp")) {
                 needs += &format!("port {number} {protocol} {}\n", member.name);
             }
         }

@@ -25,7 +25,9 @@ use crate::model::{Identity, Inventory, TargetFeature};
 use crate::plan::{Member, MemberAction, Plan, Platform, PortName, Symbol, Text};
 use crate::targets::compose::{self, command};
 use crate::targets::migration::manual_step;
-use crate::targets::{Access, Names, PersistentVolumes, RunbookStep, SecretCopies, Target, each};
+use crate::targets::{
+    Access, Names, PersistentVolumes, RunbookStep, SecretCopies, Target, command_per_action,
+};
 
 /// The name of the file that includes every stack; no stack may have it.
 const ROOT_FILE: &str = "distributed";
@@ -49,7 +51,7 @@ impl Platform for Local {
     }
 
     fn address(&self, cluster: Identity<'_>, _group: &Name, member: &Member) -> String {
-        address::of_member(cluster, member)
+        address::member_address(cluster, member)
     }
 
     /// A container joins the networks of everything that it connects to, and gets any free address there.
@@ -84,13 +86,13 @@ impl Target for Local {
     }
 
     fn start(&self, plan: &Plan) -> Vec<RunbookStep> {
-        let up = |stack: &str| format!("docker compose -f {} up --wait", path(plan, stack));
+        let up = |stack: &str| format!("docker compose -f {} up --wait", stack_file(plan, stack));
         // Compose sees the other stacks as leftovers, and would advise to remove them.
-        let alone = |stack: &str| format!("COMPOSE_IGNORE_ORPHANS=true {}", up(stack));
+        let up_single_stack = |stack: &str| format!("COMPOSE_IGNORE_ORPHANS=true {}", up(stack));
         let workloads = plan.workloads.iter();
         let stacks: BTreeSet<&str> = workloads.map(|workload| workload.stack.as_str()).collect();
-        let alone: Vec<String> = stacks.into_iter().map(alone).collect();
-        let secrets = compose::local_secrets(&plan.folder);
+        let up_single_stack: Vec<String> = stacks.into_iter().map(up_single_stack).collect();
+        let secrets = compose::local_secrets_command(&plan.folder);
         let mut steps = vec![
             RunbookStep::new(
                 "Create the missing secrets, and look for taken ports. If you move the ports with `LOCAL_PORT_OFFSET`, add it to \
@@ -106,7 +108,7 @@ impl Target for Local {
             RunbookStep::new(
                 "Or start only one stack, without migrations:",
                 "或者只启动某一个 stack（不运行迁移）：",
-                alone.join("\n"),
+                up_single_stack.join("\n"),
             ),
             RunbookStep::new(
                 "Apply later changes with this command. It does a rolling restart of each group, primary \
@@ -116,20 +118,20 @@ impl Target for Local {
             ),
         ];
         steps.extend(manual_step(plan, |workload| {
-            Self::migrate(&path(plan, ROOT_FILE), workload)
+            Self::migration_command(&stack_file(plan, ROOT_FILE), workload)
         }));
         steps
     }
 
-    fn command(&self, plan: &Plan, member: &Member, act: &MemberAction) -> Option<String> {
+    fn command(&self, plan: &Plan, member: &Member, action: &MemberAction) -> Option<String> {
         let engine = LazyCell::new(|| DockerHost::of(plan));
-        let fill = |symbol: &Symbol| engine.fill(member, symbol);
+        let fill = |symbol: &Symbol| engine.resolve_symbol(member, symbol);
         command(
             plan,
             compose::Sudo::No,
-            &path(plan, ROOT_FILE),
+            &stack_file(plan, ROOT_FILE),
             member,
-            act,
+            action,
             &fill,
         )
     }
@@ -138,23 +140,31 @@ impl Target for Local {
         // The container of a scheduled task is removed after each run.
         self.command(plan, member, &MemberAction::Logs)?;
         let engine = DockerHost::of(plan);
-        Some(access.docker(plan, member, &|symbol| engine.fill(member, symbol)))
+        Some(access.docker(plan, member, &|symbol| {
+            engine.resolve_symbol(member, symbol)
+        }))
     }
 
     fn query_command(&self, plan: &Plan, member: &Member, args: &[Text]) -> Option<String> {
         let engine = DockerHost::of(plan);
         let args = args.iter();
-        let args = args.map(|word| word.resolve(|symbol| engine.fill(member, symbol)));
+        let args = args.map(|word| word.resolve(|symbol| engine.resolve_symbol(member, symbol)));
         self.command(plan, member, &MemberAction::Run(args.collect()))
     }
 
-    fn commands(&self, plan: &Plan, acts: &[(&Member, &MemberAction)]) -> Vec<String> {
-        let all = compose::uniform_action(acts);
-        let all = all.and_then(|(act, all)| {
-            compose::at_once(plan, compose::Sudo::No, &path(plan, ROOT_FILE), &all, act)
+    fn commands(&self, plan: &Plan, actions: &[(&Member, &MemberAction)]) -> Vec<String> {
+        let all = compose::uniform_action(actions);
+        let all = all.and_then(|(action, all)| {
+            compose::batch_command(
+                plan,
+                compose::Sudo::No,
+                &stack_file(plan, ROOT_FILE),
+                &all,
+                action,
+            )
         });
         all.map_or_else(
-            || each(acts, |member, act| self.command(plan, member, act)),
+            || command_per_action(actions, |member, action| self.command(plan, member, action)),
             |all| vec![all],
         )
     }
@@ -182,24 +192,24 @@ impl Target for Local {
 
 impl Local {
     /// The compose file that includes every stack, from the root of the repository.
-    pub fn file(plan: &Plan) -> String {
-        path(plan, ROOT_FILE)
+    pub fn root_compose_file(plan: &Plan) -> String {
+        stack_file(plan, ROOT_FILE)
     }
 
     /// The line that asks the engine what runs of a cluster, and what its compose file describes. [`compose::answers`] reads the
     /// output.
-    pub fn state(plan: &Plan, file: &str) -> String {
+    pub fn state_command(plan: &Plan, file: &str) -> String {
         state::query(plan, file)
     }
 
     /// The number at which each port of a member is published on the loopback address.
-    pub fn published(plan: &Plan) -> BTreeMap<(Name, PortName), Port> {
+    pub fn published_ports(plan: &Plan) -> BTreeMap<(Name, PortName), Port> {
         address::addresses(plan).published
     }
 }
 
 /// The compose file of a stack, from the root of the repository.
-fn path(plan: &Plan, stack: &str) -> String {
+fn stack_file(plan: &Plan, stack: &str) -> String {
     format!(
         "generated/{}/local/{}",
         plan.folder,

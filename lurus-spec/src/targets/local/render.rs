@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::file_tree::{File, FileTree, header};
 use crate::literal::Name;
 use crate::plan::{Member, Plan, Symbol, Workload};
-use crate::targets::clients::{CLIENTS, clients};
-use crate::targets::compose::{Delivery, DeployedMember, Scripts, write};
+use crate::targets::clients::{CLIENTS, render_clients};
+use crate::targets::compose::{Delivery, DeployedMember, Scripts, write_compose_file};
 use crate::targets::local::docker_host::{DockerHost, file_name};
 use crate::targets::local::{ROOT_FILE, machine, secrets, startup};
 use crate::yaml::{Node, document, map, seq};
@@ -35,11 +35,11 @@ pub(super) fn render(plan: &Plan) -> FileTree {
             None => Node::str(file),
         });
     }
-    let whole = map([("name", plan.identity().project())])
+    let root_document = map([("name", plan.identity().project())])
         .with("include", seq(include))
-        .with_filled("services", map(startup::helpers(&engine, plan, ROOT_FILE)));
-    let whole = document(&header(&plan.cluster), &whole);
-    tree.add(file_name(ROOT_FILE), File::text(whole));
+        .with_non_empty("services", map(startup::helpers(&engine, plan, ROOT_FILE)));
+    let root_document = document(&header(&plan.cluster), &root_document);
+    tree.add(file_name(ROOT_FILE), File::text(root_document));
     tree.add(secrets::SCRIPT, secrets::script(plan, &engine.addresses));
     tree.add(
         machine::CHECK_MACHINE,
@@ -47,8 +47,8 @@ pub(super) fn render(plan: &Plan) -> FileTree {
     );
     scripts.add_to(&mut tree);
     super::migration::add_scripts(&mut tree, plan, &engine);
-    let fill = |member: &Member, symbol: &Symbol| engine.fill(member, symbol);
-    tree.add(CLIENTS, clients(plan, &engine.index, &fill, &[]));
+    let fill = |member: &Member, symbol: &Symbol| engine.resolve_symbol(member, symbol);
+    tree.add(CLIENTS, render_clients(plan, &engine.index, &fill, &[]));
     tree
 }
 
@@ -61,8 +61,8 @@ impl<'a> DockerHost<'a> {
         stack: &Name,
         workloads: &[&Workload],
     ) {
-        let fill = |member: &Member, symbol: &Symbol| self.fill(member, symbol);
-        let beside = |member: &Member| &self.index.named(&member.name).0.stack == stack;
+        let fill = |member: &Member, symbol: &Symbol| self.resolve_symbol(member, symbol);
+        let is_in_stack = |member: &Member| &self.index.named(&member.name).0.stack == stack;
         let (mut members, mut networks) = (Vec::new(), BTreeSet::new());
         let mut builders = BTreeMap::new();
         for workload in workloads {
@@ -72,8 +72,8 @@ impl<'a> DockerHost<'a> {
                     plan,
                     workload,
                     member,
-                    fill: &fill,
-                    is_in_project: &beside,
+                    fill_symbol: &fill,
+                    is_in_project: &is_in_stack,
                     delivery: Delivery::Replaced,
                 };
                 scripts.add(&deployed);
@@ -87,8 +87,8 @@ impl<'a> DockerHost<'a> {
         let file = file_name(stack.as_str());
         let helpers = startup::helpers(self, plan, stack.as_str());
         let more = Node::empty_map()
-            .with_filled("networks", networks)
-            .with_filled("services", map(helpers.into_iter().chain(builders)));
-        write(tree, &file, plan, members, more, None);
+            .with_non_empty("networks", networks)
+            .with_non_empty("services", map(helpers.into_iter().chain(builders)));
+        write_compose_file(tree, &file, plan, members, more, None);
     }
 }

@@ -21,7 +21,7 @@ pub(super) const SCRIPT: &str = "secrets.sh";
 const TEMPLATE: &str = include_str!("secrets.sh.hbs");
 
 /// The form of a secret that asks for none: 256 bits.
-const PASSWORD: KeyFormat = KeyFormat::Alphanumeric(43);
+const DEFAULT_SECRET_FORM: KeyFormat = KeyFormat::Alphanumeric(43);
 
 /// Values for `secrets.sh.hbs`.
 #[derive(Debug, Serialize)]
@@ -48,12 +48,15 @@ pub(super) fn script(plan: &Plan, addresses: &Addresses) -> File {
         cluster: plan.folder.to_string(),
         organization: plan.cluster.to_string(),
         project: plan.identity().project(),
-        file: Local::file(plan),
-        series: Content::EXPIRY,
-        metrics: CertificateHolder::ENDS,
+        file: Local::root_compose_file(plan),
+        series: Content::EXPIRY_SERIES,
+        metrics: CertificateHolder::EXPIRY_FILE,
         ports: ports.iter().map(ToString::to_string).collect(),
         passwords: passwords(plan),
-        certificates: members(plan).into_iter().chain(websites(plan)).collect(),
+        certificates: member_tls_calls(plan)
+            .into_iter()
+            .chain(site_certificate_calls(plan))
+            .collect(),
     };
     File::text(template::render(SCRIPT, TEMPLATE, &script))
 }
@@ -73,7 +76,7 @@ fn passwords(plan: &Plan) -> Vec<String> {
     let variables = variables.iter();
     let variables = variables.map(|(variable, secret)| format!("variable {variable} {secret}"));
     let remembered = secrets()
-        .filter(|secret| secret.in_data || plan.rotations.contains_key(&secret.name))
+        .filter(|secret| secret.is_stored_in_data || plan.rotations.contains_key(&secret.name))
         .map(|secret| format!("unchanged {}", secret.name.env_name()));
     let declared = secrets().map(declaration);
     declared.chain(variables).chain(remembered).collect()
@@ -91,7 +94,7 @@ fn declaration(secret: &Secret) -> String {
             &one_line(source.to_string()),
         ]);
     }
-    let (form, size) = match secret.form.unwrap_or(PASSWORD) {
+    let (form, size) = match secret.form.unwrap_or(DEFAULT_SECRET_FORM) {
         KeyFormat::Hex(digits) => ("hex", digits),
         KeyFormat::Alphanumeric(characters) => ("alphanumeric", characters),
         KeyFormat::Base64(bytes) => ("base64", bytes),
@@ -101,12 +104,12 @@ fn declaration(secret: &Secret) -> String {
 }
 
 /// The calls for TLS between members.
-fn members(plan: &Plan) -> Vec<String> {
+fn member_tls_calls(plan: &Plan) -> Vec<String> {
     let holders = holders(&Local, plan);
     let ca = holders.first().map(|_| "authority".to_owned());
     let certificates = holders.iter().map(|holder| {
         let names = alternative_names(holder.names.iter().map(String::as_str));
-        match holder.tls.serves {
+        match holder.tls.server_certificate {
             Some(_) => line(["server", holder.name.as_str(), &names]),
             None => format!("client {}", holder.name),
         }
@@ -118,8 +121,11 @@ fn members(plan: &Plan) -> Vec<String> {
 }
 
 /// The calls for the certificates that users see.
-fn websites(plan: &Plan) -> BTreeSet<String> {
-    let provided = plan.workloads.iter().flat_map(|group| &group.provided);
+fn site_certificate_calls(plan: &Plan) -> BTreeSet<String> {
+    let provided = plan
+        .workloads
+        .iter()
+        .flat_map(|group| &group.provided_files);
     let calls = provided.map(|provided| {
         let Content::Certificate { names } = &provided.content;
         let names = || names.iter().map(|name| name.as_str());

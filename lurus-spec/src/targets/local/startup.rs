@@ -25,22 +25,22 @@ pub(super) fn helpers(engine: &DockerHost<'_>, plan: &Plan, file: &str) -> Vec<(
             awaited.extend(members.map(|member| (member.name.to_string(), workload)));
         }
         if has_probe(workload) && file_of_probe(plan, workload) == file {
-            let name = Helper::Ready.of(&workload.name);
-            services.push((name.clone(), probe(engine, plan, workload)));
+            let name = Helper::Ready.service_name(&workload.name);
+            services.push((name.clone(), probe_service(engine, plan, workload)));
             awaited.push((name, workload));
         }
     }
     for (workload, own) in plan.migrations().filter(|_| file == ROOT_FILE) {
-        let service = migration(engine, plan, workload, &own.command);
-        let name = Helper::Migration.of(&workload.name);
+        let service = migration_service(engine, plan, workload, &own.command);
+        let name = Helper::Migration.service_name(&workload.name);
         if !is_guarded(plan, workload) {
             awaited.push((name.clone(), workload));
         }
         services.push((name, service));
     }
     for (workload, member) in with_setup(plan).filter(|_| file == ROOT_FILE) {
-        let name = Helper::Setup.of(&member.name);
-        services.push((name.clone(), setup(engine, plan, workload, member)));
+        let name = Helper::Setup.service_name(&member.name);
+        services.push((name.clone(), setup_service(engine, plan, workload, member)));
         awaited.push((name, workload));
     }
     if let Some((_, first)) = awaited.first() {
@@ -50,7 +50,7 @@ pub(super) fn helpers(engine: &DockerHost<'_>, plan: &Plan, file: &str) -> Vec<(
             .with("scale", 0_u32)
             .with("network_mode", "none")
             .with("depends_on", depends_on(needs));
-        services.push((Helper::Wait.of(file), service));
+        services.push((Helper::Wait.service_name(file), service));
     }
     services
 }
@@ -68,12 +68,13 @@ pub(super) fn start_order(plan: &Plan, stack: &Name) -> Option<Node> {
     let services = map(members.filter_map(|(workload, member)| {
         let awaited = migrating
             .iter()
-            .filter(|other_workload| workload.awaits(other_workload));
-        let migrations = awaited.map(|other_workload| Helper::Migration.of(&other_workload.name));
+            .filter(|other_workload| workload.awaits_migration_of(other_workload));
+        let migrations =
+            awaited.map(|other_workload| Helper::Migration.service_name(&other_workload.name));
         let setups = set_up
             .iter()
             .filter(|(other_workload, _)| routes_to(plan, workload, other_workload));
-        let setups = setups.map(|(_, one)| Helper::Setup.of(&one.name));
+        let setups = setups.map(|(_, one)| Helper::Setup.service_name(&one.name));
         let needs = depends_on(migrations.chain(setups).map(|name| (name, COMPLETED)));
         (!needs.is_empty()).then(|| (member.name.to_string(), map([("depends_on", needs)])))
     }));
@@ -97,7 +98,12 @@ fn routes_to(plan: &Plan, workload: &Workload, service: &Workload) -> bool {
 }
 
 /// Compose cannot run a command in a member, so a second container shares its network. Docker repeats it, as the image may have no shell.
-fn setup(engine: &DockerHost<'_>, plan: &Plan, workload: &Workload, member: &Member) -> Node {
+fn setup_service(
+    engine: &DockerHost<'_>,
+    plan: &Plan,
+    workload: &Workload,
+    member: &Member,
+) -> Node {
     // Docker doubles its delay from 0.1 s, which takes ten tries to reach its limit of a minute.
     let start = workload.start_timeout.map_or(0, |time| time.as_secs());
     let restart = format!("on-failure:{}", 11 + start / 60);
@@ -110,7 +116,7 @@ fn setup(engine: &DockerHost<'_>, plan: &Plan, workload: &Workload, member: &Mem
     let args = &workload.container.setup;
     engine
         .one_off_of(plan, workload, member, network, &without)
-        .with("entrypoint", verbatim(engine, member, args))
+        .with("entrypoint", escape_for_compose(engine, member, args))
         .with("restart", restart)
         .with(
             "depends_on",
@@ -127,20 +133,25 @@ fn is_guarded(plan: &plan::Plan, migrating: &Workload) -> bool {
     guards.any(|guard| guard.clients.contains(&migrating.component))
 }
 
-fn migration(engine: &DockerHost<'_>, plan: &Plan, workload: &Workload, command: &[Text]) -> Node {
+fn migration_service(
+    engine: &DockerHost<'_>,
+    plan: &Plan,
+    workload: &Workload,
+    command: &[Text],
+) -> Node {
     let first = &workload.members[0];
     let service = match &workload.container.migration_entrypoint[..] {
         [] => engine.one_off(plan, workload, &[]),
         words => engine
             .one_off(plan, workload, &["entrypoint"])
-            .with("entrypoint", verbatim(engine, first, words)),
+            .with("entrypoint", escape_for_compose(engine, first, words)),
     };
-    let service = service.with("command", verbatim(engine, first, command));
+    let service = service.with("command", escape_for_compose(engine, first, command));
     if is_guarded(plan, workload) {
         return service.with("scale", 0_u32);
     }
     let mut needs = Vec::new();
-    for store in plan.before_migration(workload) {
+    for store in plan.migration_prerequisites(workload) {
         let condition = match (&store.kind, &store.health) {
             (Kind::Scheduled(_), _) => continue,
             (Kind::Task { .. }, _) => COMPLETED,
@@ -150,28 +161,31 @@ fn migration(engine: &DockerHost<'_>, plan: &Plan, workload: &Workload, command:
         let members = store.members.iter();
         needs.extend(members.map(|member| (member.name.to_string(), condition)));
         if has_probe(store) {
-            needs.push((Helper::Ready.of(&store.name), COMPLETED));
+            needs.push((Helper::Ready.service_name(&store.name), COMPLETED));
         }
     }
     // Migrations of one image may work on the same tables.
     let all = plan.migrations().map(|(other_workload, _)| other_workload);
     let earlier = all.take_while(|other_workload| other_workload.name != workload.name);
     let earlier = earlier.filter(|other_workload| {
-        workload.awaits(other_workload) && !is_guarded(plan, other_workload)
+        workload.awaits_migration_of(other_workload) && !is_guarded(plan, other_workload)
     });
-    needs.extend(
-        earlier.map(|other_workload| (Helper::Migration.of(&other_workload.name), COMPLETED)),
-    );
-    service.with_filled("depends_on", depends_on(needs))
+    needs.extend(earlier.map(|other_workload| {
+        (
+            Helper::Migration.service_name(&other_workload.name),
+            COMPLETED,
+        )
+    }));
+    service.with_non_empty("depends_on", depends_on(needs))
 }
 
 fn has_probe(workload: &Workload) -> bool {
-    !workload.serving.is_empty()
+    !workload.serving_checks.is_empty()
 }
 
 /// A stack that is started alone must not wait for what only other stacks can make true.
 fn file_of_probe<'p>(plan: &Plan, workload: &'p Workload) -> &'p str {
-    let needs = plan.needs_of(&workload.component);
+    let needs = plan.dependencies_of(&workload.component);
     let mut all = plan.workloads.iter();
     match all.any(|other_workload| {
         needs.contains(&other_workload.component) && other_workload.stack != workload.stack
@@ -181,15 +195,15 @@ fn file_of_probe<'p>(plan: &Plan, workload: &'p Workload) -> &'p str {
     }
 }
 
-fn probe(engine: &DockerHost<'_>, plan: &Plan, workload: &Workload) -> Node {
-    let checks = &workload.serving;
+fn probe_service(engine: &DockerHost<'_>, plan: &Plan, workload: &Workload) -> Node {
+    let checks = &workload.serving_checks;
     let checked = || checks.keys().filter_map(|name| Some(plan.member(name)?.0));
     let start = checked()
         .filter_map(|other_workload| other_workload.start_timeout)
         .max();
-    let migrations = plan
-        .migrations()
-        .filter(|(migrating, _)| checked().any(|other_workload| other_workload.awaits(migrating)));
+    let migrations = plan.migrations().filter(|(migrating, _)| {
+        checked().any(|other_workload| other_workload.awaits_migration_of(migrating))
+    });
     let limit = TIMEOUT
         + start.map_or(0, |time| time.as_secs())
         + migrations
@@ -198,7 +212,8 @@ fn probe(engine: &DockerHost<'_>, plan: &Plan, workload: &Workload) -> Node {
     let mut script = format!("limit={limit}\n{}", include_str!("serves.sh"));
     for (member, args) in checks {
         let args = args.iter();
-        let args = args.map(|word| word.resolve(|it| engine.fill(&workload.members[0], it)));
+        let args =
+            args.map(|word| word.resolve(|it| engine.resolve_symbol(&workload.members[0], it)));
         script += &format!("serves {member} {}\n", shell::line(args));
     }
     // A probe must not hold a member's data. In memory, the image's own volume there leaves nothing behind.
@@ -216,8 +231,8 @@ fn probe(engine: &DockerHost<'_>, plan: &Plan, workload: &Workload) -> Node {
 }
 
 /// The words for a member, in which Compose replaces no variable.
-fn verbatim(engine: &DockerHost<'_>, member: &Member, args: &[Text]) -> Node {
-    let filled = |word: &Text| word.resolve(|symbol| engine.fill(member, symbol));
+fn escape_for_compose(engine: &DockerHost<'_>, member: &Member, args: &[Text]) -> Node {
+    let filled = |word: &Text| word.resolve(|symbol| engine.resolve_symbol(member, symbol));
     seq(args.iter().map(|word| filled(word).replace('$', "$$")))
 }
 

@@ -6,11 +6,11 @@ use super::docker_host;
 use super::startup;
 use crate::literal::Name;
 use crate::plan::Plan;
-use crate::targets::compose::{self, all_at_once, of_project};
+use crate::targets::compose::{self, batch_commands, project_queries};
 use crate::targets::shell;
 
 pub(super) fn query(plan: &Plan, file: &str) -> String {
-    let [containers, (name, mut services)] = of_project(plan, file);
+    let [containers, (name, mut services)] = project_queries(plan, file);
     // In older releases of Compose, a digest covers `depends_on`, unless the container is created with `--no-deps`. So a member that
     // waits for a migration or a setup has two valid digests. The last is that of `cargo xtask up`, and the file of its stack gives it.
     let mut stacks: BTreeSet<&Name> = plan
@@ -22,12 +22,12 @@ pub(super) fn query(plan: &Plan, file: &str) -> String {
     let folder = file.rsplit_once('/').map_or(".", |(folder, _)| folder);
     for stack in &stacks {
         let file = format!("{folder}/{}", docker_host::file_name(stack.as_str()));
-        let [_, (_, of_stack)] = of_project(plan, &file);
+        let [_, (_, of_stack)] = project_queries(plan, &file);
         services += &format!(" && {of_stack}");
     }
     if !stacks.is_empty() {
         services = shell::line(["sh", "-c", &services]);
     }
-    let restarts = compose::ObservedContainer::restarts(plan.identity());
-    all_at_once(&[containers, ("restarts", restarts), (name, services)])
+    let restarts = compose::ObservedContainer::restart_counts_command(plan.identity());
+    batch_commands(&[containers, ("restarts", restarts), (name, services)])
 }

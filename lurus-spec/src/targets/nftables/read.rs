@@ -8,7 +8,7 @@ pub struct AllowedCallers<'t> {
     /// The group that listens there, from the comment above its rules.
     pub group: &'t str,
     /// The interfaces, as the rule lists them; empty for all.
-    pub over: &'t str,
+    pub interfaces: &'t str,
     /// The callers.
     pub from: Cidr,
     /// The address of the host, if the rule names one, and the protocol.
@@ -19,7 +19,7 @@ pub struct AllowedCallers<'t> {
 
 impl<'t> AllowedCallers<'t> {
     /// What the text of an `nftables.conf` admits to members. Rules for SSH and `open_ports` are left out.
-    pub fn read(firewall: &'t str) -> Vec<Self> {
+    pub fn parse(firewall: &'t str) -> Vec<Self> {
         let mut all = Vec::new();
         let mut group = "";
         for line in firewall.lines().map(str::trim) {
@@ -30,15 +30,15 @@ impl<'t> AllowedCallers<'t> {
             let Some((whom, ports)) = rule.and_then(|rule| rule.split_once(" dport { ")) else {
                 continue;
             };
-            let (over, whom) = set("iifname", whom).unwrap_or(("", whom));
-            let (callers, to) = match set("ip saddr", whom) {
-                Some((named, to)) => (named.split(", ").filter_map(network).collect(), to),
+            let (interfaces, whom) = parse_set("iifname", whom).unwrap_or(("", whom));
+            let (callers, to) = match parse_set("ip saddr", whom) {
+                Some((named, to)) => (named.split(", ").filter_map(parse_network).collect(), to),
                 None => (vec![Cidr::containing(Ip::new(0, 0, 0, 0), 0)], whom),
             };
             for from in callers {
                 all.extend(ports.split(", ").map(|port| Self {
                     group,
-                    over,
+                    interfaces,
                     from,
                     to,
                     port,
@@ -50,12 +50,12 @@ impl<'t> AllowedCallers<'t> {
 }
 
 /// The content of `NAME { … } ` at the start of a text, and what follows it.
-fn set<'t>(name: &str, text: &'t str) -> Option<(&'t str, &'t str)> {
+fn parse_set<'t>(name: &str, text: &'t str) -> Option<(&'t str, &'t str)> {
     let content = text.strip_prefix(name)?.strip_prefix(" { ")?;
     content.split_once(" } ")
 }
 
-fn network(caller: &str) -> Option<Cidr> {
+fn parse_network(caller: &str) -> Option<Cidr> {
     let network = caller.parse::<Cidr>();
     network
         .or_else(|_| format!("{caller}/32").parse::<Cidr>())
@@ -79,7 +79,7 @@ mod tests {
         for (callers, networks) in callers {
             for (interfaces, over) in interfaces {
                 let accept = AcceptRule {
-                    over: interfaces,
+                    interfaces,
                     from: (&callers).into(),
                     to: Some([10, 0, 1, 13].into()),
                     traffic: Traffic::Tcp(["80", "443"].map(|port| port.parse().unwrap()).into()),
@@ -87,14 +87,17 @@ mod tests {
                 let expected = networks.iter().flat_map(|&from| {
                     ["80", "443"].map(|port| AllowedCallers {
                         group: "web",
-                        over,
+                        interfaces: over,
                         from,
                         to: "ip daddr 10.0.1.13 tcp",
                         port,
                     })
                 });
                 let printed = format!("  # web\n  {accept}\n");
-                assert_eq!(AllowedCallers::read(&printed), expected.collect::<Vec<_>>());
+                assert_eq!(
+                    AllowedCallers::parse(&printed),
+                    expected.collect::<Vec<_>>()
+                );
             }
         }
     }

@@ -2,7 +2,7 @@ use crate::fixture::{NODES, Web, cluster, plan, target};
 use crate::plan::{Member, MemberAction};
 
 /// What is typed to do something to members of a cluster that has two on each host.
-fn typed(on: &str, members: &[&str], act: &MemberAction) -> Vec<String> {
+fn commands_for(on: &str, members: &[&str], act: &MemberAction) -> Vec<String> {
     let mut cluster = cluster();
     cluster.add(Web::new("web").on(NODES).each(2));
     let plan = plan(&cluster, on);
@@ -30,18 +30,21 @@ fn members_of_one_engine_are_stopped_by_one_command() {
         stop("node-3", "web-3"),
         stop("node-1", "web-1 web-4"),
     ];
-    assert_eq!(typed("hosts", &all, &MemberAction::Stop), expected);
+    assert_eq!(commands_for("hosts", &all, &MemberAction::Stop), expected);
     let file = "generated/test/local/docker-compose.distributed.yml";
     let all_here = all.join(" ");
     let expected = format!("docker compose -f {file} up -d --no-deps {all_here}");
-    assert_eq!(typed("local", &all, &MemberAction::Start), [expected]);
+    assert_eq!(
+        commands_for("local", &all, &MemberAction::Start),
+        [expected]
+    );
 }
 
 #[test]
 fn hosts_are_asked_the_same_in_a_loop() {
     let ask = |members: &[&str]| {
         let args = ["sh", "-c", "echo \"it's\""].map(str::to_owned);
-        typed("hosts", members, &MemberAction::OnHost(args.to_vec()))
+        commands_for("hosts", members, &MemberAction::OnHost(args.to_vec()))
     };
     let one = ask(&["web-1"]);
     let rest = one[0].strip_prefix("ssh node-1 ").expect("a host");
@@ -51,6 +54,6 @@ fn hosts_are_asked_the_same_in_a_loop() {
 
 #[test]
 fn what_differs_has_a_command_for_each_member() {
-    let logs = typed("hosts", &["web-1", "web-4"], &MemberAction::Logs);
+    let logs = commands_for("hosts", &["web-1", "web-4"], &MemberAction::Logs);
     assert_eq!(logs.len(), 2, "{logs:?}");
 }

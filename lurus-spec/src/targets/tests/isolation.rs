@@ -1,7 +1,7 @@
 //! What keeps one from taking what belongs to others, and operators from believing what is not so.
 
 use crate::component::Cluster;
-use crate::fixture::{NODES, Web, cluster, file, in_pods, plan, started};
+use crate::fixture::{NODES, Web, cluster, file, plan, services_text, with_pods_target};
 use crate::model::ImageRef;
 use crate::product::service::Service;
 use crate::targets::Target as _;
@@ -9,7 +9,7 @@ use crate::targets::hosts::Hosts;
 
 /// Members that write into memory, into one directory and into two.
 fn writers() -> Cluster {
-    let mut cluster = in_pods(cluster());
+    let mut cluster = with_pods_target(cluster());
     let writer = |name| {
         let service = Service::new(name, ImageRef::new("app"))
             .on(NODES)
@@ -32,7 +32,7 @@ fn what_is_written_into_memory_leaves_room_for_the_program() {
         seen += directories;
     }
     assert_eq!(seen, 5, "with `/tmp` of each");
-    let started_as = started(&cluster, "node-1");
+    let started_as = services_text(&cluster, "node-1");
     let lines = started_as.split("tmpfs:").skip(1);
     for of_member in lines {
         let mut mounts = of_member.lines().skip(1).map(str::trim);
@@ -53,7 +53,7 @@ fn what_is_written_into_memory_leaves_room_for_the_program() {
 
 #[test]
 fn waiting_for_members_fails_without_an_answer() {
-    let line = Hosts::ready(&plan(&writers(), "hosts"), "HOST");
+    let line = Hosts::wait_ready(&plan(&writers(), "hosts"), "HOST");
     // As the shell of a host runs it, with an engine that answers as it is told.
     let script = line.strip_circumfix("ssh HOST '", '\'');
     assert!(
@@ -75,7 +75,7 @@ fn only_the_last_command_of_a_change_removes_what_is_gone() {
 
 #[test]
 fn others_keep_their_tables_when_the_packet_filter_stops() {
-    let mut cluster = in_pods(cluster());
+    let mut cluster = with_pods_target(cluster());
     cluster.add(Web::new("web").on(NODES));
     for place in ["hosts/node-1/system", "k3s/bootstrap/node-1"] {
         let unit = format!("{place}/etc/systemd/system/nftables.service.d/60-lurus-test.conf");

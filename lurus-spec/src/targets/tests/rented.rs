@@ -2,7 +2,9 @@
 
 use crate::compile::compile;
 use crate::component::Cluster;
-use crate::fixture::{NODES, Web, cluster, codes, file, in_pods, plan, runbook_text, with_host};
+use crate::fixture::{
+    NODES, Web, cluster, codes, file, plan, runbook_text, with_host, with_pods_target,
+};
 use crate::literal::Cidr;
 use crate::model::{Host, Inventory, Network};
 use crate::plan::checked;
@@ -34,13 +36,13 @@ fn a_host_tells_only_the_ssh_settings_that_it_was_given() {
         ["HostName=203.0.113.7", "User=admin", "Port=2222"]
     );
     assert_eq!(host.ssh_port(), 2222);
-    assert!(host.is_open(51820, true) && host.is_open(9090, false));
-    assert!(!host.is_open(51820, false) && !host.is_open(2222, false));
+    assert!(host.is_port_open(51820, true) && host.is_port_open(9090, false));
+    assert!(!host.is_port_open(51820, false) && !host.is_port_open(2222, false));
 }
 
 #[test]
 fn both_firewalls_open_the_ssh_port_and_the_open_ports_of_their_host() {
-    let cluster = || in_pods(web().operators(checked::<Cidr>("10.9.0.0/24")));
+    let cluster = || with_pods_target(web().operators(checked::<Cidr>("10.9.0.0/24")));
     let [before, after] = [cluster(), with_host(cluster(), 0, rented)].map(|cluster| {
         let tree = compile(&cluster).unwrap().tree;
         let files = tree
@@ -110,7 +112,7 @@ fn the_new_settings_are_recorded_and_cost_nothing() {
 
 #[test]
 fn a_public_address_is_listed_as_without_effect_on_other_targets() {
-    let public = with_host(in_pods(web()), 0, |host| {
+    let public = with_host(with_pods_target(web()), 0, |host| {
         host.public(checked("203.0.113.7"))
     });
     let listed = ["hosts", "local", "k3s"].map(|on| {
@@ -145,7 +147,7 @@ fn on_network(network: Network, ip: &str) -> Cluster {
     host.addresses.clear();
     let hosts = vec![host.at(checked("data"), checked(ip))];
     cluster.inventory = Inventory::new(vec![network], hosts, cluster.inventory.images().into());
-    cluster.trusted.clear();
+    cluster.trusted_networks.clear();
     cluster.add(Web::new("web").on([NODES[0]]));
     cluster
 }

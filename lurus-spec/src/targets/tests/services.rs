@@ -1,7 +1,7 @@
 //! What one description becomes in each place.
 
 use crate::component::Cluster;
-use crate::fixture::{NODES, Web, cluster, codes, file, in_pods};
+use crate::fixture::{NODES, Web, cluster, codes, file, with_pods_target};
 use crate::model::ImageRef;
 use crate::product::service::{Check, ProbeTool, Service};
 
@@ -9,7 +9,7 @@ const APP: ImageRef = ImageRef::new("app");
 
 #[test]
 fn a_task_runs_by_the_clock_of_each_place() {
-    let mut cluster = in_pods(cluster()).monitors("k3s", "monitoring");
+    let mut cluster = with_pods_target(cluster()).monitors("k3s", "monitoring");
     cluster.add(Web::new("web").on(NODES));
     cluster.add(
         Service::new("report", APP)
@@ -37,7 +37,7 @@ fn a_task_runs_by_the_clock_of_each_place() {
 
 /// Four instances of an image that always listens on port 8000, and who asks them from another host.
 fn fixed_port_cluster() -> Cluster {
-    let mut cluster = in_pods(cluster());
+    let mut cluster = with_pods_target(cluster());
     let api = cluster.add(
         Service::new("api", APP)
             .on([NODES[0], NODES[1]])
@@ -78,7 +78,7 @@ fn instances_with_a_fixed_port_share_a_host() {
 fn only_declared_calls_leave_the_cluster() {
     let web = || Service::new("web", APP).on(NODES).user(1000);
     let of = |service: Service| {
-        let mut cluster = in_pods(cluster());
+        let mut cluster = with_pods_target(cluster());
         cluster.add(service);
         cluster
     };

@@ -12,7 +12,7 @@ fn written(text: &str) -> Spanned {
 
 /// The value of the key `a`.
 #[track_caller]
-fn a(text: &str) -> Spanned {
+fn value_of_a(text: &str) -> Spanned {
     let Value::Map(entries) = written(text).value else {
         panic!("{text}: a table is expected");
     };
@@ -63,10 +63,10 @@ fn null_is_told_from_the_text_null() {
     for text in ["", "# a comment\n", "---\n", "~"] {
         assert_eq!(read(text), Ok(Document::default()), "{text}");
     }
-    assert!(a("a:").is_null());
-    assert!(a("a: null").is_null());
-    assert!(!a("a: \"null\"").is_null());
-    assert!(!a("a: []").is_null());
+    assert!(value_of_a("a:").is_null());
+    assert!(value_of_a("a: null").is_null());
+    assert!(!value_of_a("a: \"null\"").is_null());
+    assert!(!value_of_a("a: []").is_null());
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn a_yaml_error_is_reported_at_its_place() {
 #[test]
 fn a_table_takes_the_entries_of_others() {
     let others = "x: &x {b: 1, c: 1}\ny: &y {c: 2, d: 2}\n";
-    let merged = |table: &str| plain(&a(&format!("{others}a: {table}")));
+    let merged = |table: &str| plain(&value_of_a(&format!("{others}a: {table}")));
     assert_eq!(
         merged("{<<: *x, c: 3}"),
         serde_json::json!({"c": "3", "b": "1"})
@@ -113,7 +113,7 @@ fn the_first_document_is_read_and_another_one_is_told() {
     let next = |text: &str| {
         let document = read(text).unwrap();
         assert!(document.root.is_some(), "{text}");
-        document.next
+        document.next_document
     };
     assert_eq!(next("---\na: b\n---\nc: d"), Some(9));
     assert_eq!(next("a: b\n---\n# nothing\n"), None);
@@ -122,13 +122,13 @@ fn the_first_document_is_read_and_another_one_is_told() {
 
 /// Where `needle` stands in the text of `a`, and where it stands in the file, are one place.
 #[track_caller]
-fn stands(file: &str, needle: &str) {
-    let value = a(file);
+fn needle_offsets(file: &str, needle: &str) {
+    let value = value_of_a(file);
     let text = value.text().unwrap();
     let at = text.find(needle).unwrap_or_else(|| panic!("{text}"));
     let places = value.offsets(file);
-    let (begin, stands) = places.iter().rfind(|(begin, _)| *begin <= at).unwrap();
-    let place = stands + at - begin;
+    let (begin, file_offset) = places.iter().rfind(|(begin, _)| *begin <= at).unwrap();
+    let place = file_offset + at - begin;
     assert!(
         file[place..].starts_with(needle),
         "{file}: `{needle}` is not at the beginning of `{}`",
@@ -138,17 +138,17 @@ fn stands(file: &str, needle: &str) {
 
 #[test]
 fn words_are_found_where_they_stand() {
-    stands("a: sum(up) > bool(x)", "up");
-    stands("a: sum(up)\n   > down", "down");
-    stands("a: 'it''s up'", "up");
-    stands("a: \"x\\\"y\\u00e9\\n up\"", "up");
-    stands("a: \"sum(\\\n   up)\"", "up");
-    stands("a: \"sum(\n   up)\"", "up");
-    stands("a: |\n  sum(\n    up)\n", "up");
-    stands("a: |-\n\n  sum(\n\n    up)\n", "up");
-    stands("a: >\n  sum(up)\n  >\n  down\n", "down");
-    stands("a: | # a comment\n  é + up\n", "up");
-    stands("{a: \"é up\"}", "up");
+    needle_offsets("a: sum(up) > bool(x)", "up");
+    needle_offsets("a: sum(up)\n   > down", "down");
+    needle_offsets("a: 'it''s up'", "up");
+    needle_offsets("a: \"x\\\"y\\u00e9\\n up\"", "up");
+    needle_offsets("a: \"sum(\\\n   up)\"", "up");
+    needle_offsets("a: \"sum(\n   up)\"", "up");
+    needle_offsets("a: |\n  sum(\n    up)\n", "up");
+    needle_offsets("a: |-\n\n  sum(\n\n    up)\n", "up");
+    needle_offsets("a: >\n  sum(up)\n  >\n  down\n", "down");
+    needle_offsets("a: | # a comment\n  é + up\n", "up");
+    needle_offsets("{a: \"é up\"}", "up");
 }
 
 #[test]

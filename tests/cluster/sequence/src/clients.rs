@@ -21,7 +21,7 @@ use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 use crate::requests::{Kind, Request, now};
 
 /// A file beside the certificate, with the address of an edge that users do not try.
-pub(crate) const NOT_IN_DNS: &str = "not-in-dns";
+pub(crate) const NOT_IN_DNS_FILE: &str = "not-in-dns";
 const DOMAIN: &str = "shop.example.com";
 /// Longer than the proxies hold a client during a switchover.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(35);
@@ -63,7 +63,7 @@ pub(crate) async fn run(
                     (false, _) => 300,
                 }),
                 edges: edges.clone(),
-                not_in_dns: certificate.with_file_name(NOT_IN_DNS),
+                not_in_dns: certificate.with_file_name(NOT_IN_DNS_FILE),
                 tls: tls.clone(),
                 connection: None,
             };
@@ -76,7 +76,7 @@ pub(crate) async fn run(
     Ok(())
 }
 
-async fn in_time<T>(answer: impl Future<Output = T>) -> Result<T> {
+async fn with_timeout<T>(answer: impl Future<Output = T>) -> Result<T> {
     timeout(REQUEST_TIMEOUT, answer)
         .await
         .or_else(|_| bail!("no answer"))
@@ -99,7 +99,7 @@ impl User {
             let (kind, began) = (self.kind, now());
             let id = format!("{kind:?}-{}-{began}", self.number);
             let error = self.request(&id).await.err();
-            if error.is_none() && self.has_left() {
+            if error.is_none() && self.should_stop() {
                 return;
             }
             let request = Request {
@@ -115,14 +115,14 @@ impl User {
     }
 
     /// The end of a step does not wait for a long stream that still flows.
-    fn has_left(&self) -> bool {
+    fn should_stop(&self) -> bool {
         self.kind == Kind::LongStream && STOPPED.load(Ordering::Relaxed)
     }
 
     async fn request(&mut self, id: &str) -> Result<()> {
         let mut connection = match self.connection.take() {
             Some(open) if open.is_ready() && matches!(self.kind, Kind::Kept | Kind::Stream) => open,
-            _ => in_time(self.connect()).await??,
+            _ => with_timeout(self.connect()).await??,
         };
         let request = match self.kind {
             Kind::Kept => hyper::Request::post(format!("/kept/{id}")),
@@ -131,11 +131,11 @@ impl User {
             Kind::LongStream => hyper::Request::get("/long"),
         };
         let request = request.header("host", DOMAIN).body(String::new())?;
-        let response = in_time(connection.send_request(request)).await??;
+        let response = with_timeout(connection.send_request(request)).await??;
         let ((head, mut frames), mut body) = (response.into_parts(), Vec::new());
-        while let Some(frame) = in_time(frames.frame()).await? {
+        while let Some(frame) = with_timeout(frames.frame()).await? {
             body.extend(frame?.into_data().unwrap_or_default());
-            if self.has_left() {
+            if self.should_stop() {
                 break;
             }
         }

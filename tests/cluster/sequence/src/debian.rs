@@ -3,7 +3,7 @@
 use anyhow::{Context as _, Result, ensure};
 
 use crate::intent::Intent;
-use crate::output::{confirmed, named_by_diff};
+use crate::output::{named_by_diff, with_confirmation};
 use crate::requests::now;
 use crate::site::{ROLLOUT, STATUS, Site};
 
@@ -23,7 +23,7 @@ pub(crate) fn create_table(site: &mut Site) -> Result<()> {
         "the list needs a start, and after `start-released` an `upgrade`"
     );
     site.sql(TABLE)?;
-    site.run_ok(&confirmed("cargo xtask backup shop pg"))?;
+    site.run_ok(&with_confirmation("cargo xtask backup shop pg"))?;
     amcheck(site)?;
     site.before_debian = Some((now(), site.acknowledged.clone()));
     Ok(())
@@ -32,14 +32,14 @@ pub(crate) fn create_table(site: &mut Site) -> Result<()> {
 pub(crate) fn describe(site: &mut Site) -> Result<Intent> {
     site.description.has_older_debian = false;
     site.write_description()?;
-    let diff = site.read("cargo xtask diff shop --summary")?.text;
-    let unasked = site.read("cargo xtask gen")?;
-    ensure!(!unasked.succeeded(), "`gen` has not refused the danger");
+    let diff = site.run_read_only("cargo xtask diff shop --summary")?.text;
+    let gen_output = site.run_read_only("cargo xtask gen")?;
+    ensure!(!gen_output.succeeded(), "`gen` has not refused the danger");
     site.run_ok("cargo xtask gen --allow-danger=shop")?;
     site.commit()?;
     Ok(Intent {
-        line: Some(ROLLOUT.to_owned()),
-        named: Some(named_by_diff(&diff)),
+        command_line: Some(ROLLOUT.to_owned()),
+        named_by_diff: Some(named_by_diff(&diff)),
         ..Intent::default()
     })
 }
@@ -47,9 +47,9 @@ pub(crate) fn describe(site: &mut Site) -> Result<Intent> {
 /// Follows the advice of `status`.
 pub(crate) fn reindex(site: &Site) -> Result<()> {
     ensure!(amcheck(site).is_err(), "both images sort alike");
-    let status = site.read(STATUS)?;
+    let status = site.run_read_only(STATUS)?;
     let advice = status
-        .advice()
+        .advised_commands()
         .into_iter()
         .find(|it| it.contains("collations"));
     let advice = advice.with_context(|| format!("`status` misses the index:\n{}", status.text))?;

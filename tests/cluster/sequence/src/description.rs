@@ -18,7 +18,7 @@ const EXAMPLE_PINS: &str = include_str!("../../../../spec/images.toml");
 const OLDER_PINS: &str = "haproxy = \"haproxy:2.8.10-alpine\"\nnats = \"nats:2.10.18-alpine\"\n";
 pub(crate) const STAGING_ADDRESS: &str = "10.0.0.200";
 /// The application encrypts with it, so it is never rotated.
-pub(crate) const KEY: &str = "LEDGER_KEY";
+pub(crate) const ENCRYPTION_KEY: &str = "LEDGER_KEY";
 /// Hosts reach no registry, so they get all tags of the application at the start, and releases take them in turn.
 pub(crate) const TAGS: usize = 8;
 
@@ -95,13 +95,13 @@ impl Description {
         if self.has_single_pg {
             text += "single pg\n";
         }
-        let further = pins(EXAMPLE_PINS)
+        let extra = pins(EXAMPLE_PINS)
             .filter(|(name, _)| self.is_light && ["caddy", "consul", "nats"].contains(name));
         let own = match self.has_released_template {
             true => RELEASED_PINS,
             false => PINS,
         };
-        for (name, image) in pins(own).filter(|(name, _)| *name != "web").chain(further) {
+        for (name, image) in pins(own).filter(|(name, _)| *name != "web").chain(extra) {
             let image = match name {
                 "postgres" if self.has_older_debian => image.replace("trixie", "bookworm"),
                 "redis" => std::env::var("REDIS_IMAGE").unwrap_or_else(|_| image.to_owned()),
@@ -143,8 +143,8 @@ impl Description {
         }
         if self.is_light {
             text += &format!("virtual-ip {VIRTUAL_IP}\n");
-            let further = self.hosts.iter().skip(3);
-            text.extend(further.map(|host| format!("server {host}\n")));
+            let extra = self.hosts.iter().skip(3);
+            text.extend(extra.map(|host| format!("server {host}\n")));
         }
         text
     }

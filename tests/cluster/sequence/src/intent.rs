@@ -3,24 +3,24 @@
 use std::collections::BTreeSet;
 
 use crate::machines::Host;
-use crate::output::confirmed;
+use crate::output::with_confirmation;
 
 #[derive(Default)]
 pub(crate) struct Intent {
     /// `None` if there is nothing to type.
-    pub(crate) line: Option<String>,
+    pub(crate) command_line: Option<String>,
     /// What `diff` has named, if the files change.
-    pub(crate) named: Option<BTreeSet<String>>,
+    pub(crate) named_by_diff: Option<BTreeSet<String>>,
     /// The hosts that reboot or are replaced.
     pub(crate) hosts: Vec<Host>,
     /// The time to which a restore returns.
-    pub(crate) target: Option<f64>,
+    pub(crate) restore_target: Option<f64>,
 }
 
 impl Intent {
-    pub(super) fn typing(words: &str) -> Self {
+    pub(super) fn from_command(words: &str) -> Self {
         Self {
-            line: Some(confirmed(&format!("cargo xtask {words}"))),
+            command_line: Some(with_confirmation(&format!("cargo xtask {words}"))),
             ..Self::default()
         }
     }

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use anyhow::{Context as _, Result};
 
 use crate::machines::{Facts, Host};
-use crate::site::{Site, eventually, holder};
+use crate::site::{Site, eventually, virtual_ip_holder};
 use crate::step::{Operation, Step};
 
 /// Each acknowledged write is a key, a message in the stream, and a delivery to the durable consumer.
 pub(crate) fn missing_writes(site: &Site) -> Result<Vec<String>> {
-    let stored = gateway(site, &["stored"])?;
+    let stored = run_gateway(site, &["stored"])?;
     let stored = BTreeSet::from_iter(stored.lines());
     let expected = site.acknowledged.iter();
     let expected =
@@ -21,7 +21,7 @@ pub(crate) fn missing_writes(site: &Site) -> Result<Vec<String>> {
 }
 
 /// Whether the hash slots of these keys are as close together as those of one of three shards.
-pub(crate) fn are_of_one_shard(keys: &[String]) -> bool {
+pub(crate) fn are_in_one_shard(keys: &[String]) -> bool {
     const SLOTS: u16 = 16384;
     let crc16 = |key: &String| {
         key.bytes().fold(0_u16, |crc, byte| {
@@ -77,7 +77,7 @@ pub(crate) fn redis_members(site: &Site) -> Result<Vec<(String, Host)>> {
 }
 
 /// The fewest replicas with which a stream outlives this step, if the step takes servers of NATS away.
-fn replicas_that_suffice(site: &Site, step: &Step) -> Option<&'static str> {
+fn min_replicas(site: &Site, step: &Step) -> Option<&'static str> {
     let operation = &step.operation;
     let leaves = matches!(operation, Operation::Move { .. } | Operation::Shrink);
     if !site.description.is_light {
@@ -95,24 +95,24 @@ fn replicas_that_suffice(site: &Site, step: &Step) -> Option<&'static str> {
 
 /// Lets the application create streams that the description does not have.
 pub(crate) fn create_app_streams(site: &Site, step: &Step) -> Result<()> {
-    if let Some(replicas) = replicas_that_suffice(site, step) {
-        gateway(site, &["create-streams", replicas])?;
+    if let Some(replicas) = min_replicas(site, step) {
+        run_gateway(site, &["create-streams", replicas])?;
     }
     Ok(())
 }
 
 /// Fails unless they still have their replicas, messages and consumers. `status` is not clean while a stream has too few replicas.
 pub(crate) fn remove_app_streams(site: &Site, step: &Step) -> Result<()> {
-    if let Some(replicas) = replicas_that_suffice(site, step) {
-        eventually(60.0, || gateway(site, &["check-streams", replicas]))?;
-        gateway(site, &["delete-streams"])?;
+    if let Some(replicas) = min_replicas(site, step) {
+        eventually(60.0, || run_gateway(site, &["check-streams", replicas]))?;
+        run_gateway(site, &["delete-streams"])?;
     }
     Ok(())
 }
 
 /// Runs a command of `gateway.py` on the host that has the virtual IP.
-fn gateway(site: &Site, args: &[&str]) -> Result<String> {
+fn run_gateway(site: &Site, args: &[&str]) -> Result<String> {
     let number = (site.host_index("primary")? + 1).to_string();
     let question = [&["gateway", &number], args].concat();
-    site.machines.exec(holder(site)?, &question)
+    site.machines.exec(virtual_ip_holder(site)?, &question)
 }

@@ -91,7 +91,7 @@ impl Machines {
     }
 
     /// A real new machine would not come with the earlier release's build of this image.
-    pub(crate) fn forget_built_image(&self) -> Result<()> {
+    pub(crate) fn remove_built_image(&self) -> Result<()> {
         output(&mut self.command(&["forget-image", "ghcr.io/lurus/patroni"])).map(drop)
     }
 
@@ -112,7 +112,7 @@ impl Machines {
     }
 
     /// A function of `host.sh`, or a program of the host.
-    pub(crate) fn on(&self, host: Host, args: &[&str]) -> Command {
+    pub(crate) fn host_command(&self, host: Host, args: &[&str]) -> Command {
         let mut command = self.command(&["exec", &host.to_string(), "timeout", "120"]);
         command.args(["bash", "-c", include_str!("host.sh"), "host.sh"]);
         command.args(args);
@@ -120,7 +120,8 @@ impl Machines {
     }
 
     pub(crate) fn exec(&self, host: Host, args: &[&str]) -> Result<String> {
-        output(&mut self.on(host, args)).with_context(|| format!("{} on {host}", args.join(" ")))
+        output(&mut self.host_command(host, args))
+            .with_context(|| format!("{} on {host}", args.join(" ")))
     }
 
     pub(crate) fn facts(&self, host: Host, args: &[&str]) -> Result<Facts> {

@@ -96,7 +96,7 @@ fn execute(command: Sequence) -> Result<()> {
             steps,
             options,
         } => {
-            let list = seed::list(seed, steps, seed::Known::read(Path::new(LISTS))?);
+            let list = seed::generate_list(seed, steps, seed::KnownPairs::read(Path::new(LISTS))?);
             println!("# seed {seed} --steps {steps}");
             run(&list, &options)
         }
@@ -115,10 +115,10 @@ fn run(list: &str, options: &Options) -> Result<()> {
     let starts_again = steps[1..].iter().any(|step| step.operation.is_start());
     ensure!(!starts_again, "only the first step can be a start");
     if steps[0].operation.starts_light() {
-        let unfit = steps.iter().filter(|step| step.needs_template());
-        trial::none(
+        let needing_template = steps.iter().filter(|step| step.needs_template());
+        trial::ensure_none(
             "the light cluster cannot take these steps",
-            unfit.map(|step| &step.text),
+            needing_template.map(|step| &step.text),
         )?;
     }
     if options.released && steps[0].operation.is_start() {

@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 
-use crate::description::KEY;
+use crate::description::ENCRYPTION_KEY;
 use crate::intent::Intent;
 use crate::requests::Request;
 use crate::site::{ROLLOUT, Site};
@@ -18,8 +18,8 @@ fn megabytes(site: &Site) -> Result<u64> {
 }
 
 pub(crate) fn fill(site: &Site, wanted: u64) -> Result<()> {
-    while let lacking @ 1.. = wanted.saturating_sub(megabytes(site)?) {
-        let rows = lacking.min(100) * 500;
+    while let missing_megabytes @ 1.. = wanted.saturating_sub(megabytes(site)?) {
+        let rows = missing_megabytes.min(100) * 500;
         site.sql(&format!(
             "INSERT INTO ballast (filler) SELECT repeat(md5(random()::text), 60) \
              FROM generate_series(1, {rows}); CHECKPOINT"
@@ -29,7 +29,7 @@ pub(crate) fn fill(site: &Site, wanted: u64) -> Result<()> {
 }
 
 fn expect_refusal(site: &Site, line: &str, advice: &str) -> Result<()> {
-    let outcome = site.read(line)?;
+    let outcome = site.run_read_only(line)?;
     ensure!(
         outcome.is_refusal() && outcome.text.contains(advice),
         "`{line}` is not refused with `{advice}`:\n{}",
@@ -41,10 +41,10 @@ fn expect_refusal(site: &Site, line: &str, advice: &str) -> Result<()> {
 pub(crate) fn prepare_move(site: &mut Site) -> Result<Intent> {
     let mut next = site.description.clone();
     let old = std::mem::replace(&mut next.hosts[0], site.machines.next_host());
-    site.describe(next)?;
+    site.commit_description(next)?;
     expect_refusal(site, ROLLOUT, "rollout shop --from ")?;
     Ok(Intent {
-        line: Some(format!("{ROLLOUT} --from {old}")),
+        command_line: Some(format!("{ROLLOUT} --from {old}")),
         hosts: vec![old],
         ..Intent::default()
     })
@@ -72,7 +72,7 @@ pub(crate) fn destroy(site: &mut Site) -> Result<()> {
     expect_refusal(site, ROLLOUT, "restore shop --site")?;
 
     let old = site.folder().join("generated/shop").display().to_string();
-    site.change_clone()?;
+    site.switch_clone()?;
     let enter = |name: &str| {
         site.run_ok(&format!(
             "umask 077; grep ^{name}= {old}/.env >>generated/shop/.env"
@@ -89,8 +89,8 @@ pub(crate) fn destroy(site: &mut Site) -> Result<()> {
     site.run_ok(&format!(
         "install -D -m 600 -t generated/shop/provided/web {old}/provided/web/tls.*"
     ))?;
-    expect_refusal(site, RESTORE, KEY)?;
-    enter(KEY)?;
+    expect_refusal(site, RESTORE, ENCRYPTION_KEY)?;
+    enter(ENCRYPTION_KEY)?;
     println!("$ {RESTORE}");
     ensure!(
         site.shell(RESTORE).status()?.success(),

@@ -25,8 +25,8 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
             if *operation == Operation::UpgradePlaintext {
                 next.encryption = Some("off".to_owned());
             }
-            site.machines.forget_built_image()?;
-            site.change_clone()?;
+            site.machines.remove_built_image()?;
+            site.switch_clone()?;
         }
         Operation::Release | Operation::BadRelease => {
             next.release = site.history.len();
@@ -36,12 +36,12 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         Operation::Options => next.options += 1,
         Operation::ShorterBackups => {
             site.description.backup_days = Some(next.backup_days.unwrap_or(14) - 2);
-            return with_consent(site);
+            return write_with_consent(site);
         }
         Operation::Pins => {
             ensure!(next.is_light, "begin the list with `start-light`");
             site.description.has_older_pins = false;
-            return with_consent(site);
+            return write_with_consent(site);
         }
         Operation::Debian => return debian::describe(site),
         Operation::Revert => next = site.previous.clone().context("nothing has changed yet")?,
@@ -76,7 +76,7 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         Operation::Replace { host } => {
             return Ok(Intent {
                 hosts: vec![next.hosts[site.host_index(host)?]],
-                ..Intent::typing("rollout shop")
+                ..Intent::from_command("rollout shop")
             });
         }
         Operation::Survive { host } => {
@@ -87,26 +87,26 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
             });
         }
         Operation::Reclone { host } => {
-            return Ok(Intent::typing(&format!(
+            return Ok(Intent::from_command(&format!(
                 "run shop rebuild pg-{}",
                 site.host_index(host)? + 1
             )));
         }
         Operation::Recall => {
             let (time, _) = site.first_state.context("no step has passed yet")?;
-            return Ok(Intent::typing(&format!(
+            return Ok(Intent::from_command(&format!(
                 "restore shop --table ledger --to {}",
                 timestamp(time)?
             )));
         }
         Operation::Rotate { what } => return Ok(rotate(what)),
         Operation::Restart { component } => {
-            return Ok(Intent::typing(&format!("restart shop {component}")));
+            return Ok(Intent::from_command(&format!("restart shop {component}")));
         }
         Operation::Reboot { host } => return reboot(site, host),
-        Operation::Switchover => return Ok(Intent::typing("switchover shop pg")),
-        Operation::FailBack => return Ok(Intent::typing("switchover shop pg --to pg-1")),
-        Operation::Backup => return Ok(Intent::typing("backup shop pg")),
+        Operation::Switchover => return Ok(Intent::from_command("switchover shop pg")),
+        Operation::FailBack => return Ok(Intent::from_command("switchover shop pg --to pg-1")),
+        Operation::Backup => return Ok(Intent::from_command("backup shop pg")),
         Operation::Restore { scope } => return restore(site, *scope),
         Operation::Copy => return copy(site),
         Operation::Idle
@@ -129,18 +129,18 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         }
     }
     Ok(Intent {
-        line: Some(ROLLOUT.to_owned()),
-        named: Some(named_by_diff(&site.describe(next)?)),
+        command_line: Some(ROLLOUT.to_owned()),
+        named_by_diff: Some(named_by_diff(&site.commit_description(next)?)),
         ..Intent::default()
     })
 }
 
 /// Writes a description that `gen` has to refuse until it is allowed.
-fn with_consent(site: &mut Site) -> Result<Intent> {
+fn write_with_consent(site: &mut Site) -> Result<Intent> {
     site.write_description()?;
-    let diff = site.read("cargo xtask diff shop --summary")?.text;
+    let diff = site.run_read_only("cargo xtask diff shop --summary")?.text;
     let allow = "cargo xtask gen --allow-danger=shop";
-    let refusal = site.read("cargo xtask gen")?;
+    let refusal = site.run_read_only("cargo xtask gen")?;
     ensure!(
         !refusal.succeeded() && refusal.text.contains(allow),
         "`gen` has not refused the danger:\n{}",
@@ -153,8 +153,8 @@ fn with_consent(site: &mut Site) -> Result<Intent> {
     fs::write(site.folder().join("notes.txt"), now().to_string())?;
     site.commit()?;
     Ok(Intent {
-        line: Some(ROLLOUT.to_owned()),
-        named: Some(named_by_diff(&diff)),
+        command_line: Some(ROLLOUT.to_owned()),
+        named_by_diff: Some(named_by_diff(&diff)),
         ..Intent::default()
     })
 }
@@ -165,7 +165,7 @@ fn rotate(what: &str) -> Intent {
         "certificates" | "ca" => format!(" --{what}"),
         name => format!(" {name}"),
     };
-    Intent::typing(&format!("secrets rotate shop{what} --on hosts"))
+    Intent::from_command(&format!("secrets rotate shop{what} --on hosts"))
 }
 
 fn reboot(site: &Site, host: &str) -> Result<Intent> {
@@ -179,7 +179,7 @@ fn reboot(site: &Site, host: &str) -> Result<Intent> {
     }
     Ok(Intent {
         hosts,
-        ..Intent::typing("reboot shop --needed --update")
+        ..Intent::from_command("reboot shop --needed --update")
     })
 }
 
@@ -199,8 +199,8 @@ fn restore(site: &mut Site, scope: Scope) -> Result<Intent> {
         Scope::Store => "pg",
     };
     Ok(Intent {
-        target: Some(target),
-        ..Intent::typing(&format!("restore shop {what} --to {time}"))
+        restore_target: Some(target),
+        ..Intent::from_command(&format!("restore shop {what} --to {time}"))
     })
 }
 
@@ -210,16 +210,18 @@ fn copy(site: &mut Site) -> Result<Intent> {
         output(&mut site.machines.command(&["up", "--docker", &host]))?;
         let scrub = "UPDATE ledger SET id = 'scrubbed-' || id;";
         fs::write(site.folder().join("scrub.sql"), scrub)?;
-        site.describe(site.description.clone())?;
+        site.commit_description(site.description.clone())?;
         site.run_ok("cargo xtask rollout shop-staging --yes")?;
         site.run_ok("cargo xtask secrets seal shop-staging")?;
         site.commit()?;
     }
-    Ok(Intent::typing("copy shop shop-staging --scrub scrub.sql"))
+    Ok(Intent::from_command(
+        "copy shop shop-staging --scrub scrub.sql",
+    ))
 }
 
 /// Drops what a swap has kept, as the manual tells its reader to.
-pub(crate) fn tidy(site: &Site, operation: &Operation) -> Result<()> {
+pub(crate) fn drop_swap_leftovers(site: &Site, operation: &Operation) -> Result<()> {
     if let Operation::Restore { scope } = operation {
         match scope {
             Scope::Table => drop(site.sql("DROP TABLE ledger_before")?),

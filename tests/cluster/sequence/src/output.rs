@@ -3,21 +3,21 @@
 use std::collections::BTreeSet;
 
 /// Advice to look at something gets nobody out.
-const READ_ONLY: [&str; 5] = ["diff", "explain", "history", "logs", "status"];
+const READ_ONLY_COMMANDS: [&str; 5] = ["diff", "explain", "history", "logs", "status"];
 
 /// A command that has ended.
 #[derive(Clone, Default)]
 pub(crate) struct Outcome {
-    pub(crate) line: String,
+    pub(crate) command_line: String,
     pub(crate) text: String,
     /// `None` if it was killed.
-    pub(crate) code: Option<i32>,
+    pub(crate) exit_code: Option<i32>,
 }
 
 /// A line such as `  12 s  3/9  web-1 on node-1`.
 pub(crate) struct Stage<'a> {
     pub(crate) number: usize,
-    pub(crate) of: usize,
+    pub(crate) total: usize,
     pub(crate) title: &'a str,
 }
 
@@ -30,7 +30,7 @@ impl<'a> Stage<'a> {
         let (number, of) = place.split_once('/').unwrap_or(("0", "1"));
         Some(Self {
             number: number.parse().ok()?,
-            of: of.parse().ok()?,
+            total: of.parse().ok()?,
             title,
         })
     }
@@ -43,7 +43,7 @@ pub(crate) fn is_preparation(title: &str) -> bool {
 
 impl Outcome {
     pub(crate) fn succeeded(&self) -> bool {
-        self.code == Some(0)
+        self.exit_code == Some(0)
     }
 
     pub(crate) fn stages(&self) -> impl Iterator<Item = Stage<'_>> {
@@ -53,12 +53,12 @@ impl Outcome {
     /// Whether it has failed before its first stage, or says that it changed nothing.
     pub(crate) fn is_refusal(&self) -> bool {
         let has_begun = self.stages().any(|stage| stage.number > 0);
-        self.code.is_some_and(|code| code != 0)
+        self.exit_code.is_some_and(|code| code != 0)
             && (!has_begun || self.text.contains("nothing was changed"))
     }
 
     /// The commands that it advises, in the order of its text. `--anyway` accepts an outage, so it is no way out.
-    pub(crate) fn advice(&self) -> Vec<String> {
+    pub(crate) fn advised_commands(&self) -> Vec<String> {
         let mut advice = Vec::new();
         for line in self
             .text
@@ -68,20 +68,21 @@ impl Outcome {
             let quoted = line.split('`').skip(1).step_by(2);
             for text in quoted.chain(line.strip_prefix("    ")) {
                 if text.starts_with("--without ") {
-                    advice.push(format!("{} {text}", self.line));
+                    advice.push(format!("{} {text}", self.command_line));
                 } else if text.starts_with("ssh ")
                     && !text.ends_with(" true")
                     && !text.ends_with(" ps")
                 {
                     advice.push(text.to_owned());
-                } else if verb(text).is_some_and(|verb| !READ_ONLY.contains(&verb))
+                } else if subcommand_of(text)
+                    .is_some_and(|verb| !READ_ONLY_COMMANDS.contains(&verb))
                     && !text.contains(" NAME")
                 {
-                    advice.push(confirmed(text));
+                    advice.push(with_confirmation(text));
                 }
             }
             if line.contains("command again") || line.contains("fix that first") {
-                advice.push(self.line.clone());
+                advice.push(self.command_line.clone());
             }
         }
         advice
@@ -110,7 +111,7 @@ impl Outcome {
 }
 
 /// What a line does: `rollout`, `unlock`, `rotate`, `restore` and so on.
-pub(crate) fn verb(line: &str) -> Option<&str> {
+pub(crate) fn subcommand_of(line: &str) -> Option<&str> {
     match line.strip_prefix("cargo xtask ")? {
         rest if rest.contains("--unlock") => Some("unlock"),
         rest if rest.starts_with("secrets rotate") => Some("rotate"),
@@ -119,8 +120,8 @@ pub(crate) fn verb(line: &str) -> Option<&str> {
 }
 
 /// The line with the answer to its question.
-pub(crate) fn confirmed(line: &str) -> String {
-    let answer = match verb(line) {
+pub(crate) fn with_confirmation(line: &str) -> String {
+    let answer = match subcommand_of(line) {
         _ if line.contains("--yes") || line.contains("--confirm") => "",
         Some("restore" | "run") => " --confirm shop",
         Some("copy") => " --confirm shop-staging",
@@ -159,33 +160,33 @@ mod tests {
     #[test]
     fn advice_is_what_can_be_typed_and_changes_something() {
         let outcome = Outcome {
-            line: "cargo xtask rollout shop --yes".into(),
+            command_line: "cargo xtask rollout shop --yes".into(),
             text: "see `ssh node-2 true`; if it is down, `--without node-2` helps, or `--anyway`
 warning: node-1 is small; run `cargo xtask gen`
     cargo xtask logs shop web-2
     cargo xtask restore shop pg --to '10:00 UTC'
 fix the cause and run the command again"
                 .into(),
-            code: Some(1),
+            exit_code: Some(1),
         };
         let expected = [
             "cargo xtask rollout shop --yes --without node-2",
             "cargo xtask restore shop pg --to '10:00 UTC' --confirm shop",
             "cargo xtask rollout shop --yes",
         ];
-        assert_eq!(outcome.advice(), expected);
+        assert_eq!(outcome.advised_commands(), expected);
         assert!(outcome.is_refusal());
     }
 
     #[test]
     fn only_failed_backups_are_repeated() {
         let status = Outcome {
-            line: "cargo xtask status shop --on hosts".into(),
+            command_line: "cargo xtask status shop --on hosts".into(),
             text: "not ready: backups-nats on node-3: the last run failed
 not ready: backups-1 on node-3: fails its readiness check
 not ready: report on node-1: the last run failed"
                 .into(),
-            code: Some(1),
+            exit_code: Some(1),
         };
         let expected = ["ssh node-3 sudo systemctl start lurus-shop-backups-nats"];
         assert_eq!(status.backups_to_repeat(), expected);

@@ -16,7 +16,7 @@ use crate::machines::Machines;
 /// A disturbance explains nothing once all has gone well for so long.
 const SETTLE_TIME: f64 = 12.0;
 /// A request that takes longer has waited for something.
-const SLOW: f64 = 8.0;
+const SLOW_THRESHOLD: f64 = 8.0;
 /// Nor does it explain more than a slow failover takes.
 pub(crate) const MAX_FAILOVER: f64 = 180.0;
 
@@ -107,7 +107,7 @@ impl Clients {
     }
 
     /// Succeeds if each kind of short request has been answered since then.
-    pub(crate) fn served_since(&self, time: f64) -> Result<()> {
+    pub(crate) fn check_served_since(&self, time: f64) -> Result<()> {
         let mut requests = self.requests()?;
         requests.retain(|request| request.began > time && request.error.is_none());
         for kind in Kind::SHORT {
@@ -118,8 +118,8 @@ impl Clients {
     }
 
     /// Succeeds once the trouble from a disturbance at that time is over.
-    pub(crate) fn settled_since(&self, time: f64) -> Result<()> {
-        self.served_since(recovery_window(&self.requests()?, time).end + SETTLE_TIME)
+    pub(crate) fn check_settled_since(&self, time: f64) -> Result<()> {
+        self.check_served_since(recovery_window(&self.requests()?, time).end + SETTLE_TIME)
     }
 
     pub(crate) fn stop(&mut self) -> Result<Vec<Request>> {
@@ -130,20 +130,21 @@ impl Clients {
 }
 
 /// The time from a disturbance until the clients are first served as usual.
-pub(crate) fn recovery_window(requests: &[Request], struck: f64) -> Range<f64> {
-    let mut end = struck;
+pub(crate) fn recovery_window(requests: &[Request], disturbed_at: f64) -> Range<f64> {
+    let mut end = disturbed_at;
     for request in requests {
-        let is_slow = request.kind != Kind::LongStream && request.ended - request.began > SLOW;
+        let is_slow =
+            request.kind != Kind::LongStream && request.ended - request.began > SLOW_THRESHOLD;
         let is_troubled = request.error.is_some() || is_slow;
         if is_troubled && request.began < end + SETTLE_TIME {
             end = end.max(request.ended);
         }
     }
-    struck..end.min(struck + MAX_FAILOVER)
+    disturbed_at..end.min(disturbed_at + MAX_FAILOVER)
 }
 
 /// The kinds of requests that may fail, going by what a command has printed before it began.
-pub(crate) fn announced(plan: &str) -> &'static [Kind] {
+pub(crate) fn announced_failures(plan: &str) -> &'static [Kind] {
     let plan = Vec::from_iter(plan.split_whitespace()).join(" ");
     // A copy stops only the services of its destination, which has no clients.
     if plan.contains(" start the services that use") && !plan.contains("put the copy in place") {

@@ -47,13 +47,13 @@ const DISTURBANCES: [&str; 9] = [
 
 /// What the committed lists say about pairs.
 #[derive(Default)]
-pub(crate) struct Known {
+pub(crate) struct KnownPairs {
     tried: BTreeSet<(String, String)>,
     /// A run ends at its first failure, so these would hide all later steps.
     failing: BTreeSet<(String, String)>,
 }
 
-impl Known {
+impl KnownPairs {
     pub(crate) fn read(folder: &Path) -> Result<Self> {
         let failing = lists_in(&folder.join("failing"))?;
         let last_steps = failing.iter().filter_map(|list| list.last());
@@ -67,7 +67,7 @@ impl Known {
         })
     }
 
-    fn fails(&self, step: &Step) -> bool {
+    fn is_failing(&self, step: &Step) -> bool {
         let undisturbed = (pair(step).0, String::new());
         self.failing.contains(&pair(step)) || self.failing.contains(&undisturbed)
     }
@@ -91,7 +91,7 @@ fn lists_in(folder: &Path) -> Result<Vec<Vec<Step>>> {
 }
 
 /// A start, `length` steps, and the end of a long run.
-pub(crate) fn list(seed: u64, length: usize, mut known: Known) -> String {
+pub(crate) fn generate_list(seed: u64, length: usize, mut known: KnownPairs) -> String {
     let mut random = Rng::with_seed(seed);
     let is_upgrade = random.bool();
     let mut lines = vec![
@@ -113,7 +113,7 @@ pub(crate) fn list(seed: u64, length: usize, mut known: Known) -> String {
                 && (*operation != Operation::Revert || hosts_before_edit.is_some())
         });
         random.shuffle(&mut steps);
-        steps.sort_by_key(|step| (known.fails(step), known.tried.contains(&pair(step))));
+        steps.sort_by_key(|step| (known.is_failing(step), known.tried.contains(&pair(step))));
         let step = steps.swap_remove(0);
         let is_undone = pair(&step).1 == "reverted" || step.operation == Operation::BadRelease;
         if step.operation.is_edit() && !is_undone {
@@ -155,19 +155,24 @@ mod tests {
 
     #[test]
     fn a_seed_gives_one_list_of_untried_pairs() {
-        assert!(!Known::read(Path::new("lists")).unwrap().tried.is_empty());
+        assert!(
+            !KnownPairs::read(Path::new("lists"))
+                .unwrap()
+                .tried
+                .is_empty()
+        );
         let steps = parse_list(include_str!("../lists/interruptions.txt")).unwrap();
-        let known = || Known {
+        let known = || KnownPairs {
             tried: steps.iter().flat_map(Step::pairs).collect(),
-            ..Known::default()
+            ..KnownPairs::default()
         };
-        let text = list(7, 12, known());
-        assert_eq!(text, list(7, 12, known()));
-        assert_ne!(text, list(8, 12, known()));
+        let text = generate_list(7, 12, known());
+        assert_eq!(text, generate_list(7, 12, known()));
+        assert_ne!(text, generate_list(8, 12, known()));
         let mut seen = known();
         for step in &parse_list(&text).unwrap()[1..=12] {
             let is_new = seen.tried.insert(pair(step));
-            assert!(is_new && !seen.fails(step), "{}", step.text);
+            assert!(is_new && !seen.is_failing(step), "{}", step.text);
         }
     }
 }

@@ -152,17 +152,17 @@ impl Site {
     }
 
     /// Runs a line that changes no host.
-    pub(crate) fn read(&self, line: &str) -> Result<Outcome> {
+    pub(crate) fn run_read_only(&self, line: &str) -> Result<Outcome> {
         let ended = self.shell(line).output()?;
         Ok(Outcome {
-            line: line.to_owned(),
+            command_line: line.to_owned(),
             text: String::from_utf8_lossy_owned(ended.stdout),
-            code: ended.status.code(),
+            exit_code: ended.status.code(),
         })
     }
 
     pub(crate) fn run_ok(&self, line: &str) -> Result<String> {
-        let outcome = self.read(line)?;
+        let outcome = self.run_read_only(line)?;
         ensure!(outcome.succeeded(), "`{line}` failed:\n{}", outcome.text);
         Ok(outcome.text)
     }
@@ -190,7 +190,7 @@ impl Site {
     }
 
     /// Generates and commits the description, with machines for its new hosts. Returns what `diff` has said.
-    pub(crate) fn describe(&mut self, description: Description) -> Result<String> {
+    pub(crate) fn commit_description(&mut self, description: Description) -> Result<String> {
         let before = std::mem::replace(&mut self.description, description).all_hosts();
         let hosts = &self.description.all_hosts();
         let is_move = hosts.len() == before.len() && *hosts != before;
@@ -198,7 +198,7 @@ impl Site {
         new.retain(|host| !before.contains(host) && !self.machines.running.contains(host));
         self.machines.install(&new)?;
         self.write_description()?;
-        let diff = self.read("cargo xtask diff shop --summary")?.text;
+        let diff = self.run_read_only("cargo xtask diff shop --summary")?.text;
         fs::write(self.machines.path("diff"), &diff)?;
         if is_move && hosts.len() == 1 {
             self.run_ok("cargo xtask gen --allow-danger=shop")?;
@@ -212,7 +212,7 @@ impl Site {
 
     /// Runs `gen`. If an upgrade makes it stop for changed defaults, the team takes the new ones.
     fn generate(&self) -> Result<()> {
-        let outcome = self.read("cargo xtask gen")?;
+        let outcome = self.run_read_only("cargo xtask gen")?;
         if !outcome.succeeded() {
             let consent = outcome.consent_to_defaults();
             self.run_ok(consent.with_context(|| format!("`gen` failed:\n{}", outcome.text))?)?;
@@ -228,7 +228,7 @@ impl Site {
     }
 
     /// Moves to a laptop that has only what is committed, and a key.
-    pub(crate) fn change_clone(&mut self) -> Result<()> {
+    pub(crate) fn switch_clone(&mut self) -> Result<()> {
         self.commit()?;
         self.run_ok(&format!("git clone --quiet . ../laptop-{}", self.clone + 1))?;
         self.clone += 1;
@@ -261,7 +261,7 @@ impl Site {
     /// The host that steps call `primary`.
     pub(crate) fn primary_host(&self) -> Result<Host> {
         match self.description.is_light {
-            true => holder(self),
+            true => virtual_ip_holder(self),
             false => Ok(self.primary()?.1),
         }
     }
@@ -304,7 +304,7 @@ pub(crate) fn eventually<T>(seconds: f64, mut attempt: impl FnMut() -> Result<T>
 }
 
 /// The host that has the virtual IP.
-pub(crate) fn holder(site: &Site) -> Result<Host> {
+pub(crate) fn virtual_ip_holder(site: &Site) -> Result<Host> {
     for &host in &site.machines.running {
         let question = ["ip", "-oneline", "address", "show", "to", VIRTUAL_IP];
         if !site.machines.exec(host, &question)?.is_empty() {

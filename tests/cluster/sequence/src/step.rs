@@ -7,7 +7,7 @@ use clap::{Parser, ValueEnum};
 pub(crate) struct Step {
     pub(crate) text: String,
     pub(crate) operation: Operation,
-    pub(crate) disturbances: Vec<(Disturbance, Moment)>,
+    pub(crate) disturbances: Vec<(Disturbance, Trigger)>,
 }
 
 /// What the operator wants. A HOST is its place in the inventory, from 1, or `primary` or `standby`.
@@ -144,7 +144,7 @@ pub(crate) enum Disturbance {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Moment {
+pub(crate) enum Trigger {
     /// Before the command, long enough for the cluster to react.
     Start,
     /// When this share of the command's stages has begun.
@@ -152,7 +152,7 @@ pub(crate) enum Moment {
     /// When a stage begins whose title has this text.
     Title(String),
     /// At each further stage, or for lost answers at each kind of call, while the command is repeated.
-    Each,
+    EachStage,
     /// After the command.
     End,
 }
@@ -183,11 +183,11 @@ impl Step {
             .map(parse_disturbance)
             .collect::<Result<_>>()?;
         for (place, (disturbance, moment)) in disturbances.iter().enumerate() {
-            operation.admits(disturbance, moment)?;
+            operation.check_disturbance(disturbance, moment)?;
             let fits = match moment {
-                Moment::Percent(_) | Moment::Title(_) => true,
-                Moment::Start => place == 0,
-                Moment::Each | Moment::End => disturbances.len() == 1,
+                Trigger::Percent(_) | Trigger::Title(_) => true,
+                Trigger::Start => place == 0,
+                Trigger::EachStage | Trigger::End => disturbances.len() == 1,
             };
             ensure!(
                 fits,
@@ -268,19 +268,19 @@ fn parse_words<T: Parser>(text: &str) -> Result<T> {
     })
 }
 
-fn parse_disturbance(text: &str) -> Result<(Disturbance, Moment)> {
+fn parse_disturbance(text: &str) -> Result<(Disturbance, Trigger)> {
     let (what, when) = text
         .split_once(" at ")
         .context("add when it strikes, such as `at 50%`")?;
     let moment = match (when.trim(), when.trim().strip_suffix('%')) {
-        ("start", _) => Moment::Start,
-        ("each", _) => Moment::Each,
-        ("end", _) => Moment::End,
+        ("start", _) => Trigger::Start,
+        ("each", _) => Trigger::EachStage,
+        ("end", _) => Trigger::End,
         (_, Some(number)) => match number.parse() {
-            Ok(percent @ 0..=100) => Moment::Percent(percent),
+            Ok(percent @ 0..=100) => Trigger::Percent(percent),
             _ => bail!("write a share from 0% to 100%"),
         },
-        (title, None) => Moment::Title(title.to_owned()),
+        (title, None) => Trigger::Title(title.to_owned()),
     };
     Ok((parse_words(what)?, moment))
 }
@@ -320,7 +320,7 @@ impl Operation {
         matches!(self, Self::StartLight | Self::StartLightReleased)
     }
 
-    fn admits(&self, disturbance: &Disturbance, moment: &Moment) -> Result<()> {
+    fn check_disturbance(&self, disturbance: &Disturbance, moment: &Trigger) -> Result<()> {
         use Disturbance::{Killed, LostAnswer, OtherClone, Reverted};
         let needs_command = matches!(disturbance, Killed | LostAnswer | OtherClone | Reverted);
         if self.is_start()
@@ -340,17 +340,17 @@ impl Operation {
             )
         {
             bail!("this operation takes no disturbance");
-        } else if *self == Self::Idle && *moment != Moment::Start {
+        } else if *self == Self::Idle && *moment != Trigger::Start {
             bail!("`idle` has no stages: write `at start`");
-        } else if needs_command && *moment == Moment::Start {
+        } else if needs_command && *moment == Trigger::Start {
             bail!("no command runs `at start`: write `at 0%`");
         } else if *disturbance == Disturbance::IdleTransaction
-            && (*self != Self::Release || *moment != Moment::Start)
+            && (*self != Self::Release || *moment != Trigger::Start)
         {
             bail!("write `release, idle-transaction at start`");
         } else if *disturbance == Reverted && !self.is_edit() {
             bail!("only a change of the description can be reverted");
-        } else if *moment == Moment::Each && !matches!(disturbance, Killed | LostAnswer) {
+        } else if *moment == Trigger::EachStage && !matches!(disturbance, Killed | LostAnswer) {
             bail!("only `killed` and `lost-answer` strike `at each`");
         }
         Ok(())
@@ -365,7 +365,7 @@ mod tests {
     fn a_title_may_have_commas() {
         let step = Step::parse("rotate ca, host-lost standby at node-1, for new").unwrap();
         assert_eq!(step.pairs(), [("rotate ca".into(), "host-lost".into())]);
-        let title = Moment::Title("node-1, for new".into());
+        let title = Trigger::Title("node-1, for new".into());
         assert_eq!(step.disturbances[0].1, title);
     }
 

@@ -199,7 +199,7 @@ fn cluster(edge_list: Option<&str>, sites: &[Site]) -> Cluster {
 /// The guarantees, and the requests that reach the service of each site.
 fn observe(edge_list: Option<&str>, sites: &[Site]) -> (Guarantees, Vec<BTreeSet<Request>>) {
     let (compiled, mut network) = (compiled(&cluster(edge_list, sites)), Network::new());
-    network.member(
+    network.start_member(
         &compiled,
         "edge-1",
         "EDGE_TEAM_PASSWORD=right\nEDGE_OPS_PASSWORD=right\n",
@@ -263,7 +263,7 @@ fn observe(edge_list: Option<&str>, sites: &[Site]) -> (Guarantees, Vec<BTreeSet
 #[ignore = "needs root and Docker; .ci/run has them"]
 fn an_edit_weakens_exactly_if_nginx_lets_somebody_new_in() {
     for seed in seeds() {
-        let mut below = numbers(seed);
+        let mut below = random_source(seed);
         let plain = Site {
             blocks: [("/", Rules::default())].into(),
             denied: "",

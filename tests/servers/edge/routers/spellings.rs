@@ -8,9 +8,9 @@ pub(super) fn pick<'a>(words: &'a str, below: &mut impl FnMut(usize) -> usize) -
 }
 
 /// A target that some router may read as this path, or as one below it.
-pub(super) fn draw(path: &str, below: &mut impl FnMut(usize) -> usize) -> String {
+pub(super) fn random_spelling(path: &str, below: &mut impl FnMut(usize) -> usize) -> String {
     const SLASHES: &str = r"// \ %2f %2F %5c %252f %255C ;a=1/ /;a/ %3Ba/ ;a%2fb/ ;a%2f /./ /%2e/ /.;a/ /x/../ /x/..;/ /x/%2e%2E/ /x/..%2f /x\..\ /x/%252e%252e/ /x/.%09./ %20/ //x/ /\x/ /%2fx/ %25%32%66";
-    const ENDS: &str = r"/ /x ?a #a ;a %3f %23 %0a %20 %a0 .json %2ejson /x/..%2f..%2fy /x/../../y /../admin/x /..;/internal/x /%2e%2e/api/keys/ %2fx \x /..%5c..%5cy";
+    const SUFFIXES: &str = r"/ /x ?a #a ;a %3f %23 %0a %20 %a0 .json %2ejson /x/..%2f..%2fy /x/../../y /../admin/x /..;/internal/x /%2e%2e/api/keys/ %2fx \x /..%5c..%5cy";
     let mut target = String::new();
     for c in path.trim_end_matches('/').chars() {
         target += &match (c, below(12)) {
@@ -27,7 +27,7 @@ pub(super) fn draw(path: &str, below: &mut impl FnMut(usize) -> usize) -> String
     target += match below(4) {
         0 => "",
         1 => "/x",
-        _ => pick(ENDS, below),
+        _ => pick(SUFFIXES, below),
     };
     match target.starts_with('/') {
         true => target,
@@ -35,7 +35,7 @@ pub(super) fn draw(path: &str, below: &mut impl FnMut(usize) -> usize) -> String
     }
 }
 
-fn decoded(path: &str) -> String {
+fn percent_decode(path: &str) -> String {
     let (mut bytes, mut at) = (Vec::new(), 0);
     while let Some(&byte) = path.as_bytes().get(at) {
         let digits = path.get(at + 1..at + 3).filter(|_| byte == b'%');
@@ -73,9 +73,9 @@ fn without_host(path: &str) -> String {
 }
 
 /// What the steps of known routers make of a target, in any order. They stand in for the servers that the test does not run, such as Tomcat.
-pub(super) fn readings(target: &str) -> BTreeSet<String> {
+pub(super) fn interpretations(target: &str) -> BTreeSet<String> {
     const STEPS: [fn(&str) -> String; 9] = [
-        decoded,
+        percent_decode,
         resolved,
         |path| path.replace('\\', "/"),
         |path| path.replace("//", "/"),
@@ -86,7 +86,8 @@ pub(super) fn readings(target: &str) -> BTreeSet<String> {
         |path| each_segment(path, |one| one.split(';').next().unwrap().trim_end()),
     ];
     let path = target.split('?').next().unwrap();
-    let parsed = [path.to_owned(), decoded(path)].map(|it| without_host(&it.replace('\\', "/")));
+    let parsed =
+        [path.to_owned(), percent_decode(path)].map(|it| without_host(&it.replace('\\', "/")));
     let mut open = vec![path.to_owned()];
     open.extend(parsed);
     let mut all = BTreeSet::new();

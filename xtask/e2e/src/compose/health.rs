@@ -19,13 +19,13 @@ use super::Docker;
 use crate::layout::Layout;
 
 /// An interval with which the engine makes no check during a run.
-pub const NEVER: &str = "24h";
+pub const DISABLED_INTERVAL: &str = "24h";
 
 /// The time limit for one check, whatever its own limit is.
-const CHECK: Duration = Duration::from_secs(10);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The number of checks that run at the same time.
-const TOGETHER: usize = 4;
+const MAX_CONCURRENT_CHECKS: usize = 4;
 
 /// The health checks of a project, with the containers that have passed.
 pub(super) struct HealthChecks {
@@ -39,9 +39,14 @@ impl HealthChecks {
     pub(super) fn new(layout: &Layout) -> Result<Self> {
         let checked = layout
             .services()
-            .filter(|(_, service)| service.is_checked());
+            .filter(|(_, service)| service.has_healthcheck());
         let services: serde_json::Map<_, _> = checked
-            .map(|(name, _)| (name.to_owned(), json!({"healthcheck": {"interval": NEVER}})))
+            .map(|(name, _)| {
+                (
+                    name.to_owned(),
+                    json!({"healthcheck": {"interval": DISABLED_INTERVAL}}),
+                )
+            })
             .collect();
         let mut overlay = tempfile::Builder::new().suffix(".yml").tempfile()?;
         write!(overlay, "{}", json!({ "services": services }))?;
@@ -58,7 +63,7 @@ impl HealthChecks {
             .iter_mut()
             .filter(|container| container.health == "starting");
         stream::iter(waiting)
-            .for_each_concurrent(TOGETHER, async |container| {
+            .for_each_concurrent(MAX_CONCURRENT_CHECKS, async |container| {
                 let id = &container.id;
                 let is_known = self.healthy().contains(id);
                 if is_known || check(engine, id).await.is_ok() {
@@ -83,7 +88,7 @@ impl HealthChecks {
 pub(super) async fn check(engine: &Docker, id: &str) -> Result<()> {
     let format = "{{json .Config.Healthcheck.Test}}";
     let inspect = ["inspect", "--format", format, id];
-    let test: Vec<String> = serde_json::from_str(&engine.docker(&inspect, CHECK).await?)?;
+    let test: Vec<String> = serde_json::from_str(&engine.docker(&inspect, CHECK_TIMEOUT).await?)?;
     let mut args = test.iter().map(String::as_str);
     let form = args.next().unwrap_or_default();
     ensure!(
@@ -91,5 +96,5 @@ pub(super) async fn check(engine: &Docker, id: &str) -> Result<()> {
         "unsupported health check of the form `{form}`"
     );
     let command: Vec<&str> = ["exec", id].into_iter().chain(args).collect();
-    engine.docker(&command, CHECK).await.map(drop)
+    engine.docker(&command, CHECK_TIMEOUT).await.map(drop)
 }

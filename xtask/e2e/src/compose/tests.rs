@@ -19,7 +19,7 @@ fn a_run_beside_another_one_is_refused() {
 }
 
 /// A project on an engine that refuses to remove a network and lists these containers of the project.
-fn stuck(containers: &str) -> Project {
+fn stuck_project(containers: &str) -> Project {
     let engine = format!(
         "case \"$2\" in \
          ps) printf '{containers}' ;; \
@@ -27,20 +27,20 @@ fn stuck(containers: &str) -> Project {
          esac"
     );
     Project {
-        docker: Docker::through(["sh".to_owned(), "-c".to_owned(), engine, "sh".to_owned()]),
+        docker: Docker::via_command(["sh".to_owned(), "-c".to_owned(), engine, "sh".to_owned()]),
         name: "lurus-e2e-minimal".to_owned(),
         files: Vec::new(),
         env_file: PathBuf::from(".env"),
         layout: Layout::default(),
-        left_out: BTreeSet::new(),
+        skipped: BTreeSet::new(),
         health_checks: None,
     }
 }
 
 #[tokio::test]
 async fn a_network_that_nothing_uses_is_no_failure() {
-    assert!(stuck("").down(Volumes::Keep).await.is_ok());
-    let refusal = stuck("1\\ta\\trunning\\tUp\\n")
+    assert!(stuck_project("").down(Volumes::Keep).await.is_ok());
+    let refusal = stuck_project("1\\ta\\trunning\\tUp\\n")
         .down(Volumes::Keep)
         .await
         .unwrap_err();

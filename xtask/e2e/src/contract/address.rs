@@ -18,7 +18,7 @@ impl LocalAddress {
     }
 
     /// The same port at another address of the cluster.
-    pub fn moved_to(self, address: IpAddr) -> Self {
+    pub fn with_ip(self, address: IpAddr) -> Self {
         Self(SocketAddr::new(address, self.0.port()))
     }
 }

@@ -45,7 +45,7 @@ pub(crate) struct Options {
 }
 
 /// The time limit for one write. It is shorter than that of the lane, so that the agent reports the timeout.
-const WRITE: Duration = Duration::from_secs(4);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The time limit for a connection attempt. A lost first packet is sent again after a second.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(2500);
@@ -79,8 +79,8 @@ pub(crate) async fn run(options: Options) -> Result<ExitCode> {
     let mut lines = BufReader::new(tokio::io::stdin()).lines();
     let mut out = tokio::io::stdout();
     while let Some(line) = lines.next_line().await? {
-        let ask = serde_json::from_str(&line).context("unknown request")?;
-        let reply = match host_clients.answer(ask).await {
+        let request = serde_json::from_str(&line).context("unknown request")?;
+        let reply = match host_clients.handle_request(request).await {
             Ok(value) => Reply::Value(value),
             Err(error) => Reply::Failed(format!("{error:#}")),
         };
@@ -109,56 +109,75 @@ impl ContainerExec for NoContainers {
 }
 
 impl HostClients {
-    async fn answer(&mut self, ask: AgentRequest) -> Result<Value> {
-        Ok(match ask {
+    async fn handle_request(&mut self, request: AgentRequest) -> Result<Value> {
+        Ok(match request {
             AgentRequest::Lanes => {
                 let mut listed = Vec::new();
-                for place in 0..self.services.len() {
-                    let offers = self.offers(place).await?.into_iter();
-                    listed.extend(offers.map(|offer| ListedLane {
-                        place,
-                        pace: offer.writer.interval() * SLOWDOWN,
-                        key: offer.key,
-                        title: offer.title,
+                for service_index in 0..self.services.len() {
+                    let lane_specs = self.lane_specs(service_index).await?.into_iter();
+                    listed.extend(lane_specs.map(|lane_spec| ListedLane {
+                        place: service_index,
+                        pace: lane_spec.writer.interval() * SLOWDOWN,
+                        key: lane_spec.key,
+                        title: lane_spec.title,
                     }));
                 }
                 json!(listed)
             }
-            AgentRequest::Write { place, key, id } => {
-                let lane = (place, key);
+            AgentRequest::Write {
+                place: service_index,
+                key,
+                id,
+            } => {
+                let lane = (service_index, key);
                 if !self.writers.contains_key(&lane) {
-                    let offers = self.offers(place).await?.into_iter();
-                    self.writers
-                        .extend(offers.map(|offer| ((place, offer.key), offer.writer)));
+                    let lane_specs = self.lane_specs(service_index).await?.into_iter();
+                    self.writers.extend(
+                        lane_specs
+                            .map(|lane_spec| ((service_index, lane_spec.key), lane_spec.writer)),
+                    );
                 }
                 let writer = self.writers.get_mut(&lane).context("unknown lane")?;
-                match tokio::time::timeout(WRITE, writer.write(id)).await {
+                match tokio::time::timeout(WRITE_TIMEOUT, writer.write(id)).await {
                     Ok(answer) => json!(answer?),
-                    Err(_) => bail!("no answer within {} s", WRITE.as_secs()),
+                    Err(_) => bail!("no answer within {} s", WRITE_TIMEOUT.as_secs()),
                 }
             }
-            AgentRequest::Exercise(place) => {
-                let steps = self.service(place)?.exercise().await.into_iter();
+            AgentRequest::Exercise(service_index) => {
+                let steps = self.service(service_index)?.exercise().await.into_iter();
                 let fault = |outcome: Result<()>| outcome.err().map(|why| format!("{why:#}"));
                 let steps = steps.map(|(title, outcome)| (title, fault(outcome)));
                 json!(steps.collect::<Vec<_>>())
             }
-            AgentRequest::Whole(place) => {
-                self.service(place)?.check_healthy(&NoContainers).await?;
+            AgentRequest::Whole(service_index) => {
+                self.service(service_index)?
+                    .check_healthy(&NoContainers)
+                    .await?;
                 Value::Null
             }
-            AgentRequest::Leader(place) => json!(self.service(place)?.leader(&NoContainers).await?),
-            AgentRequest::Roles(place) => match self.service(place)?.with_fixed_roles() {
-                Ok(service) => json!(service.masters_at().await?),
-                Err(_) => json!([]),
-            },
-            AgentRequest::GiveBack { place, roles } => {
-                let service = self.service(place)?.with_fixed_roles()?;
-                service.give_back(&roles).await?;
+            AgentRequest::Leader(service_index) => {
+                json!(self.service(service_index)?.leader(&NoContainers).await?)
+            }
+            AgentRequest::Roles(service_index) => {
+                match self.service(service_index)?.with_fixed_roles() {
+                    Ok(service) => json!(service.master_addresses().await?),
+                    Err(_) => json!([]),
+                }
+            }
+            AgentRequest::GiveBack {
+                place: service_index,
+                roles,
+            } => {
+                let service = self.service(service_index)?.with_fixed_roles()?;
+                service.restore_masters(&roles).await?;
                 Value::Null
             }
-            AgentRequest::ReadBack { place, key, last } => {
-                json!(self.service(place)?.read_back(&key, last).await?)
+            AgentRequest::ReadBack {
+                place: service_index,
+                key,
+                last,
+            } => {
+                json!(self.service(service_index)?.read_back(&key, last).await?)
             }
             AgentRequest::Notifications => {
                 if self.inbox.is_none() {
@@ -168,36 +187,36 @@ impl HostClients {
                 json!(self.inbox.as_ref().map(Inbox::take))
             }
             AgentRequest::Knock(addresses) => {
-                let doors = addresses.into_iter().map(probe_port);
-                json!(futures_util::future::join_all(doors).await)
+                let port_probes = addresses.into_iter().map(probe_port);
+                json!(futures_util::future::join_all(port_probes).await)
             }
         })
     }
 
-    fn service(&self, place: usize) -> Result<&Service> {
-        self.services.get(place).context("unknown service")
+    fn service(&self, service_index: usize) -> Result<&Service> {
+        self.services.get(service_index).context("unknown service")
     }
 
     /// The lanes of a service whose client runs on this host.
-    async fn offers(&self, place: usize) -> Result<Vec<service::LaneSpec>> {
-        let service = self.service(place)?;
+    async fn lane_specs(&self, service_index: usize) -> Result<Vec<service::LaneSpec>> {
+        let service = self.service(service_index)?;
         let outside = matches!(service, Service::Https(_));
         if outside != self.options.outside {
             return Ok(Vec::new());
         }
-        let mut offers = service.lanes(FailureMode::Killed).await?;
+        let mut lane_specs = service.lanes(FailureMode::Killed).await?;
         if let Service::Postgres(postgres) = service {
-            offers.extend(postgres.reconnecting_lanes(FailureMode::Killed));
+            lane_specs.extend(postgres.reconnecting_lanes(FailureMode::Killed));
         }
         if !outside {
-            let own = &self.options.own;
-            offers.retain(|offer| {
-                offer
+            let own_addresses = &self.options.own;
+            lane_specs.retain(|lane_spec| {
+                lane_spec
                     .address
-                    .is_none_or(|entry_point| own.contains(&entry_point.ip()))
+                    .is_none_or(|entry_point| own_addresses.contains(&entry_point.ip()))
             });
         }
-        Ok(offers)
+        Ok(lane_specs)
     }
 }
 

@@ -16,7 +16,7 @@ use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::yaml;
 
 use super::site::hosts;
-use super::{COMPOSE, PROVIDED};
+use super::{COMPOSE_FILE, PROVIDED_DIR};
 use crate::runbook::Line;
 
 /// A description whose files are written, with their secrets.
@@ -28,20 +28,20 @@ pub(super) struct GeneratedCluster {
 }
 
 impl GeneratedCluster {
-    /// Writes the files of a cluster below `root`. Secrets and certificates are those of `like`, so that only the description differs.
+    /// Writes the files of a cluster below `root`. Secrets and certificates are those of `secrets_source`, so that only the description differs.
     pub(super) fn write(
         files: &Files,
         cluster: Cluster,
         root: &Utf8Path,
-        like: Option<&Self>,
+        secrets_source: Option<&Self>,
     ) -> Result<Self> {
-        let files = files.at(root.join("generated"));
+        let files = files.with_output_dir(root.join("generated"));
         let compiled = files.compile(&cluster)?;
         let folder = files.write(&compiled)?;
-        if let Some(like) = like {
-            like.share_secrets(&folder)?;
+        if let Some(secrets_source) = secrets_source {
+            secrets_source.share_secrets(&folder)?;
         }
-        files.fill_in(&compiled)?;
+        files.create_secrets(&compiled)?;
         Ok(Self {
             hosts: folder.join(Hosts.name()),
             files,
@@ -52,9 +52,9 @@ impl GeneratedCluster {
     /// Copies all secrets and certificates into a folder.
     pub(super) fn share_secrets(&self, folder: &Utf8Path) -> Result<()> {
         fs::copy(self.hosts.with_file_name(".env"), folder.join(".env"))?;
-        let provided = self.hosts.with_file_name(PROVIDED);
+        let provided = self.hosts.with_file_name(PROVIDED_DIR);
         if provided.exists() {
-            copy(&provided, &folder.join(PROVIDED))?;
+            copy_dir(&provided, &folder.join(PROVIDED_DIR))?;
         }
         Ok(())
     }
@@ -67,7 +67,7 @@ pub(super) struct Change {
     /// Commands that print the changed value in each member that has it.
     pub(super) verify_commands: Vec<Line>,
     /// The output of these commands after the change.
-    pub(super) answer: &'static str,
+    pub(super) expected_output: &'static str,
 }
 
 /// Leaves each store as encrypted as the files of `--from` have it, because the same clients write before and after the upgrade.
@@ -81,11 +81,11 @@ pub(crate) fn keep_older_encryption(cluster: &mut Cluster, arguments: &Arguments
         let file = from
             .join(Hosts.name())
             .join(host.name.as_str())
-            .join(COMPOSE);
+            .join(COMPOSE_FILE);
         if file.exists() {
             let file = yaml::value(&fs::read_to_string(file)?).map_err(Error::msg)?;
-            let own = file["services"].as_object().into_iter().flatten();
-            services.extend(own.map(|(_, service)| ComposeService(service.clone())));
+            let services_in_file = file["services"].as_object().into_iter().flatten();
+            services.extend(services_in_file.map(|(_, service)| ComposeService(service.clone())));
         }
     }
     let stores = cluster.components.iter();
@@ -102,7 +102,7 @@ pub(crate) fn keep_older_encryption(cluster: &mut Cluster, arguments: &Arguments
 }
 
 /// Copies the older files of each host from `from` into `folder`, and returns the upgrade to today's files.
-pub(super) fn upgraded(
+pub(super) fn prepare_upgrade(
     today: GeneratedCluster,
     plan: &Plan,
     from: &Utf8Path,
@@ -110,31 +110,31 @@ pub(super) fn upgraded(
 ) -> Result<Change> {
     for host in hosts(plan).into_keys() {
         let (older, own) = (from.join(&host), folder.join(&host));
-        let text = fs::read_to_string(older.join(COMPOSE)).with_context(|| {
+        let text = fs::read_to_string(older.join(COMPOSE_FILE)).with_context(|| {
             format!("`--from` needs a folder `generated/` in which the cluster has the host {host}")
         })?;
-        copy(&older, &own)?;
+        copy_dir(&older, &own)?;
         // All hosts are one machine in this test, and the frequent health checks of older files would keep it busy.
-        let seldom = text.replace("interval: \"5s\"", "interval: \"10s\"");
-        fs::write(own.join(COMPOSE), seldom)?;
+        let with_longer_interval = text.replace("interval: \"5s\"", "interval: \"10s\"");
+        fs::write(own.join(COMPOSE_FILE), with_longer_interval)?;
         // A member may have used a secret that it no longer uses, so each host gets all of them.
         fs::copy(today.hosts.with_file_name(".env"), own.join(".env"))?;
-        let provided = today.hosts.join(&host).join(PROVIDED);
+        let provided = today.hosts.join(&host).join(PROVIDED_DIR);
         if provided.exists() {
-            copy(&provided, &own.join(PROVIDED))?;
+            copy_dir(&provided, &own.join(PROVIDED_DIR))?;
         }
     }
     Ok(Change {
         description: "the hosts are upgraded to today's files",
         after: today,
         verify_commands: Vec::new(),
-        answer: "",
+        expected_output: "",
     })
 }
 
 /// The change of a value that this program makes, with its files below `root`; `None` if the cluster does not have the component that
 /// changes.
-pub(super) fn changed(
+pub(super) fn prepare_value_change(
     before: &GeneratedCluster,
     compiled: &Compiled,
     plan: &Plan,
@@ -159,17 +159,17 @@ pub(super) fn changed(
         .files
         .clusters(Some(compiled.name.as_str()))?
         .swap_remove(0);
-    (change.make)(&mut cluster);
+    (change.apply)(&mut cluster);
     Ok(Some(Change {
         description: change.description,
         after: GeneratedCluster::write(&before.files, cluster, root, Some(before))?,
         verify_commands,
-        answer: change.answer,
+        expected_output: change.expected_output,
     }))
 }
 
 /// Copies a folder with its subfolders, files and permissions.
-fn copy(from: &Utf8Path, to: &Utf8Path) -> Result<()> {
+fn copy_dir(from: &Utf8Path, to: &Utf8Path) -> Result<()> {
     fs::create_dir_all(to)?;
     let permissions = fs::metadata(from)?.permissions();
     fs::set_permissions(to, permissions)?;
@@ -177,7 +177,7 @@ fn copy(from: &Utf8Path, to: &Utf8Path) -> Result<()> {
         let entry = entry?;
         let target = to.join(entry.file_name());
         if entry.file_type()?.is_dir() {
-            copy(entry.path(), &target)?;
+            copy_dir(entry.path(), &target)?;
         } else {
             fs::copy(entry.path(), &target)?;
         }

@@ -10,7 +10,7 @@ use anyhow::Result;
 use super::HostsTest;
 use crate::lane;
 use crate::remote::{self, AgentRequest};
-use crate::results::show;
+use crate::results::format_duration;
 use crate::service::Service;
 use crate::wait::{self, INTERVAL};
 
@@ -27,14 +27,14 @@ pub(super) enum Fault {
 const DOWNTIME: Duration = Duration::from_secs(5);
 
 /// The time limit until another host has the virtual address: three missed advertisements, and sending one.
-const MOVES: Duration = Duration::from_secs(10);
+const VIP_FAILOVER_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl HostsTest {
     /// Disconnects or kills a host while clients write, brings it back, and reads everything back.
-    pub(super) async fn lose(&mut self, host: &str, fault: Fault) -> Result<()> {
+    pub(super) async fn fail_host(&mut self, host: &str, fault: Fault) -> Result<()> {
         let bounds = self.options.bounds;
         self.wait_healthy(bounds.rejoin, None).await?;
-        let held = self.await_holder(bounds.others, None).await?;
+        let held = self.await_vip_holder(bounds.others, None).await?;
         let mut roles = self.roles(host).await?;
         let holds = held.as_deref() == Some(host);
         if holds {
@@ -55,25 +55,28 @@ impl HostsTest {
         self.program.call(&[verb, host]).await?;
         let dead = Instant::now();
         if holds {
-            let moved = self.await_holder(MOVES, Some(host)).await;
+            let moved = self
+                .await_vip_holder(VIP_FAILOVER_TIMEOUT, Some(host))
+                .await;
             let title = format!("another host takes over the virtual address ({step})");
-            self.score.check("", &title, moved.map(drop));
+            self.results.check("", &title, moved.map(drop));
             let event = "the virtual address moved";
-            self.score.record_event(&step, event, lost, MOVES);
+            self.results
+                .record_event(&step, event, lost, VIP_FAILOVER_TIMEOUT);
         }
         let bound = bounds.postgres.max(bounds.redis).max(bounds.nats);
         // An acknowledgement is not required, because the replica that has to confirm may be on the lost host.
         let answered = async || {
-            let mut others = self.lanes.iter().filter(|lane| !lane.is_on(host));
-            others.try_for_each(|lane| lane.expect(|ledger| ledger.answers_since(dead)))
+            let mut others = self.lanes.iter().filter(|lane| !lane.is_on_host(host));
+            others.try_for_each(|lane| lane.ensure_ledger(|ledger| ledger.has_answer_since(dead)))
         };
         let over = wait::until("the other hosts work", bound, INTERVAL / 5, answered).await;
         let title =
             format!("the other hosts work, and requests from outside get an answer ({step})");
-        self.score.check("", &title, over);
+        self.results.check("", &title, over);
         tokio::time::sleep(DOWNTIME).await;
         let back = Instant::now();
-        self.revive(host, fault, &step).await?;
+        self.restore_host(host, fault, &step).await?;
         lane::stop(&mut self.lanes).await?;
         let pauses = [
             ("while it is away", (lost, back)),
@@ -81,10 +84,15 @@ impl HostsTest {
         ];
         self.check_pauses(&[host], &step, &pauses);
         self.read_back(&step).await;
-        self.give_back(&step).await
+        self.restore_roles(&step).await
     }
 
-    pub(super) async fn revive(&mut self, host: &str, fault: Fault, step: &str) -> Result<()> {
+    pub(super) async fn restore_host(
+        &mut self,
+        host: &str,
+        fault: Fault,
+        step: &str,
+    ) -> Result<()> {
         let bound = self.options.bounds.rejoin;
         let back = Instant::now();
         match fault {
@@ -96,38 +104,44 @@ impl HostsTest {
         }
         let project = &self.projects[host];
         let what = format!("{host} is ready");
-        let ready = async || project.all_ready().await;
+        let ready = async || project.ensure_all_ready().await;
         let ready = wait::until(&what, bound, INTERVAL, ready).await;
         let title = format!("every service of {host} is ready again ({step})");
-        self.score.check("", &title, ready);
+        self.results.check("", &title, ready);
         let event = "its services are ready again";
-        self.score.record_event(step, event, back, bound);
+        self.results.record_event(step, event, back, bound);
         let event = "every member has rejoined and is up to date";
         let left = bound.saturating_sub(back.elapsed());
         let health = self.wait_healthy(left, None).await;
-        self.score.check("", &format!("{event} ({step})"), health);
-        self.score.record_event(step, event, back, bound);
+        self.results.check("", &format!("{event} ({step})"), health);
+        self.results.record_event(step, event, back, bound);
         let bound = self.options.bounds.others;
-        let holder = self.await_holder(bound, None).await;
+        let holder = self.await_vip_holder(bound, None).await;
         let title = format!("one host has the virtual address ({step})");
-        self.score.check("", &title, holder.map(drop));
+        self.results.check("", &title, holder.map(drop));
 
-        let mended = Instant::now();
-        lane::recover(&self.lanes, mended, bound, &mut self.score, step).await;
+        let repaired_at = Instant::now();
+        lane::check_recovery(&self.lanes, repaired_at, bound, &mut self.results, step).await;
         Ok(())
     }
 
     /// Moves roles back as the runbook says, because the next lost host may be the one that has collected them.
-    pub(super) async fn give_back(&mut self, step: &str) -> Result<()> {
-        let post = self.first_post(None)?;
-        for place in 0..self.services.len() {
-            let roles = self.roles[place].clone();
+    pub(super) async fn restore_roles(&mut self, step: &str) -> Result<()> {
+        let agent_config = self.first_agent_config(None)?;
+        for service_index in 0..self.services.len() {
+            let roles = self.roles[service_index].clone();
             if !roles.is_empty() {
-                let given: Result<()> =
-                    remote::request_once(&post, &AgentRequest::GiveBack { place, roles }).await;
-                let component = self.services[place].component();
+                let restored: Result<()> = remote::request_once(
+                    &agent_config,
+                    &AgentRequest::GiveBack {
+                        place: service_index,
+                        roles,
+                    },
+                )
+                .await;
+                let component = self.services[service_index].component();
                 let title = format!("{component}: roles are moved back ({step})");
-                self.score.check(component, &title, given);
+                self.results.check(component, &title, restored);
             }
         }
         self.wait_healthy(self.options.bounds.rejoin, None).await
@@ -141,7 +155,7 @@ impl HostsTest {
         pauses: &[(&str, (Instant, Instant))],
     ) {
         let bounds = self.options.bounds;
-        for (place, service) in self.services.iter().enumerate() {
+        for (service_index, service) in self.services.iter().enumerate() {
             let bound = match service {
                 Service::Postgres(_) => bounds.postgres,
                 Service::RedisCluster(_) => bounds.redis,
@@ -150,17 +164,20 @@ impl HostsTest {
                 Service::Https(_) => bounds.postgres.max(bounds.redis).max(bounds.nats),
                 Service::Etcd(_) => continue,
             };
-            let (component, limit) = (service.component(), show(bound));
+            let (component, limit) = (service.component(), format_duration(bound));
             for (what, during) in pauses {
-                let lanes = self.lanes.iter().filter(|lane| lane.service == place);
-                let lanes = lanes.filter(|lane| !away.iter().any(|host| lane.is_on(host)));
+                let lanes = self
+                    .lanes
+                    .iter()
+                    .filter(|lane| lane.service == service_index);
+                let lanes = lanes.filter(|lane| !away.iter().any(|host| lane.is_on_host(host)));
                 let Some((pause, outcome)) = lane::longest_pause(lanes, *during, bound) else {
                     continue;
                 };
                 let title = format!("{component}: no pause longer than {limit} {what} ({step})");
-                self.score.check(component, &title, outcome);
+                self.results.check(component, &title, outcome);
                 let event = format!("longest pause of {component} {what}");
-                self.score.measure(step, &event, pause, bound);
+                self.results.record_duration(step, &event, pause, bound);
             }
         }
     }
@@ -169,6 +186,6 @@ impl HostsTest {
     pub(super) async fn read_back(&mut self, step: &str) {
         let (services, bound) = (&self.services, self.options.bounds.others);
         let when = format!("after: {step}");
-        lane::read_back(&self.lanes, services, bound, &mut self.score, &when).await;
+        lane::read_back(&self.lanes, services, bound, &mut self.results, &when).await;
     }
 }

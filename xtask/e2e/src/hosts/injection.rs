@@ -41,7 +41,8 @@ impl HostsTest {
         };
         let (host, name) = (member.host.to_string(), &member.name);
         let container = format!("{}-{name}-1", self.plan.identity().project());
-        let here = |begin: String, end: &str| vec![(host.clone(), [begin, end.to_owned()])];
+        let on_victim_host =
+            |begin: String, end: &str| vec![(host.clone(), [begin, end.to_owned()])];
         let (thaw, named) = (
             format!("signal CONT {container}"),
             format!("{name} on {host}"),
@@ -53,17 +54,23 @@ impl HostsTest {
             | Failure::FrozenNats
             | Failure::FrozenRedis
             | Failure::FrozenPgbouncer
-            | Failure::FrozenNginx => (here(format!("signal STOP {container}"), &thaw), named),
-            Failure::HungPrimary => (here(format!("freeze_postmaster {container}"), &thaw), named),
+            | Failure::FrozenNginx => (
+                on_victim_host(format!("signal STOP {container}"), &thaw),
+                named,
+            ),
+            Failure::HungPrimary => (
+                on_victim_host(format!("freeze_postmaster {container}"), &thaw),
+                named,
+            ),
             Failure::StoppedHaproxy => (
-                here(
+                on_victim_host(
                     format!("docker stop {container}"),
                     &format!("docker start {container}"),
                 ),
                 named,
             ),
             Failure::SlowEtcd => (
-                here(format!("slow_down {container}"), "rm /run/slow"),
+                on_victim_host(format!("slow_down {container}"), "rm /run/slow"),
                 name.to_string(),
             ),
             Failure::CutLink => {
@@ -72,7 +79,7 @@ impl HostsTest {
                     .await?
                     .map(|primary| primary.host.to_string());
                 (
-                    self.dropping(100, &host, primary.as_slice()),
+                    self.packet_drop_calls(100, &host, primary.as_slice()),
                     format!("{host} cannot be reached"),
                 )
             }
@@ -85,7 +92,7 @@ impl HostsTest {
                         .cloned(),
                 );
                 (
-                    self.dropping(20, &host, &others),
+                    self.packet_drop_calls(20, &host, &others),
                     format!("{host} cannot be reached"),
                 )
             }
@@ -99,7 +106,7 @@ impl HostsTest {
                     return Ok(None);
                 }
                 (
-                    here("fill".to_owned(), "rm /volumes/filler"),
+                    on_victim_host("fill".to_owned(), "rm /volumes/filler"),
                     format!("on {host} is full"),
                 )
             }
@@ -108,7 +115,7 @@ impl HostsTest {
     }
 
     /// Each side drops what arrives: a sender would notice that its own firewall drops a packet.
-    fn dropping(
+    fn packet_drop_calls(
         &self,
         percent: u8,
         host: &String,
@@ -159,7 +166,7 @@ impl HostsTest {
             Failure::FrozenRedis => self.leader_of("redis-cluster").await?,
             Failure::SlowEtcd => self.leader_of("etcd").await?,
             Failure::FrozenNginx => {
-                let holders = self.holders(None).await?;
+                let holders = self.vip_holders(None).await?;
                 self.groups("nginx")
                     .flat_map(|group| &group.members)
                     .find(|one| holders.contains(&one.host.to_string()))
@@ -181,7 +188,7 @@ impl HostsTest {
         let runs = |member: &Member| {
             self.projects
                 .values()
-                .any(|project| project.has(member.name.as_str()))
+                .any(|project| project.has_service(member.name.as_str()))
         };
         groups.filter(move |group| group.kind == Kind::Service && group.members.iter().all(runs))
     }
@@ -192,7 +199,9 @@ impl HostsTest {
             if let Some((place, service)) =
                 services.find(|(_, own)| own.component() == group.component.as_str())
             {
-                let leader = self.leader(&self.first_post(None)?, place, service).await?;
+                let leader = self
+                    .leader(&self.first_agent_config(None)?, place, service)
+                    .await?;
                 return Ok(leader.and_then(|leader| {
                     group
                         .members

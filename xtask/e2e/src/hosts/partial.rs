@@ -10,9 +10,9 @@ use super::fault::Fault;
 use super::injection::{Failure, Injection};
 use crate::lane::{self, Lane};
 use crate::remote::{Agent, AgentRequest};
-use crate::results::show;
+use crate::results::format_duration;
 use crate::service::Service;
-use crate::service::postgres::RECONNECTING;
+use crate::service::postgres::RECONNECTING_SUFFIX;
 use crate::table::table;
 use crate::wait::{self, INTERVAL};
 
@@ -29,11 +29,11 @@ const OF_THE_TEST: [&str; 5] = [
 ];
 
 impl HostsTest {
-    pub(super) async fn fail_in_parts(&mut self, failures: &[Failure]) -> Result<()> {
-        let mut inbox = Agent::start(&self.client_post())?;
+    pub(super) async fn run_partial_failures(&mut self, failures: &[Failure]) -> Result<()> {
+        let mut inbox = Agent::start(&self.client_agent_config())?;
         let (mut rows, mut outcome) = (Vec::new(), Ok(()));
         for failure in failures {
-            match self.fail_in_part(*failure, &mut inbox).await {
+            match self.run_partial_failure(*failure, &mut inbox).await {
                 Ok(row) => rows.extend(row),
                 Err(why) => {
                     outcome = Err(why);
@@ -54,7 +54,7 @@ impl HostsTest {
         outcome
     }
 
-    async fn fail_in_part(
+    async fn run_partial_failure(
         &mut self,
         failure: Failure,
         inbox: &mut Agent,
@@ -63,8 +63,8 @@ impl HostsTest {
             .to_possible_value()
             .map_or_default(|value| value.get_name().to_owned());
         let Some(injection) = self.injection(failure).await? else {
-            self.score
-                .leave_out(&step, "the cluster has nothing that it applies to");
+            self.results
+                .record_skip(&step, "the cluster has nothing that it applies to");
             return Ok(None);
         };
         let (bounds, host) = (self.options.bounds, injection.host.as_str());
@@ -83,11 +83,13 @@ impl HostsTest {
         inbox
             .request::<Vec<String>>(&AgentRequest::Notifications)
             .await??;
-        let (lost_before, begin) = (self.lost(), Instant::now());
+        let (lost_before, begin) = (self.lost_writes(), Instant::now());
         self.inject(&injection).await?;
         tokio::time::sleep(STATUS_DELAY).await;
-        let causes =
-            tokio::task::block_in_place(|| self.files.causes(&self.described, self.shell.tools()))?;
+        let causes = tokio::task::block_in_place(|| {
+            self.files
+                .status_causes(&self.described, self.shell.tools())
+        })?;
         let is_named = causes.iter().any(|says| says.contains(&injection.cause));
         tokio::time::sleep(
             Duration::from_secs(self.options.lasting).saturating_sub(begin.elapsed()),
@@ -107,7 +109,7 @@ impl HostsTest {
             self.check_pauses(&affected, &step, &[("on the other hosts", during)]);
         }
         self.read_back(&step).await;
-        self.give_back(&step).await?;
+        self.restore_roles(&step).await?;
 
         let mut sent: Vec<String> = inbox.request(&AgentRequest::Notifications).await??;
         sent.retain(|name| !OF_THE_TEST.iter().any(|start| name.starts_with(start)));
@@ -117,18 +119,18 @@ impl HostsTest {
             } else {
                 Err(anyhow!(sent.join(", ")))
             };
-            self.score
+            self.results
                 .check("", "a lost host sends at most two notifications", few);
         }
         let lanes = self
             .lanes
             .iter()
-            .filter(|lane| !affected.iter().any(|host| lane.is_on(host)));
+            .filter(|lane| !affected.iter().any(|host| lane.is_on_host(host)));
         let (requests, writes): (Vec<&Lane>, Vec<&Lane>) =
             lanes.partition(|lane| matches!(self.services[lane.service], Service::Https(_)));
         let (reconnecting, writes): (Vec<&Lane>, Vec<&Lane>) = writes
             .into_iter()
-            .partition(|lane| lane.key.ends_with(RECONNECTING));
+            .partition(|lane| lane.key.ends_with(RECONNECTING_SUFFIX));
         let refused = reconnecting
             .iter()
             .map(|lane| lane.ledger().longest_pause(during.0, during.1));
@@ -144,10 +146,10 @@ impl HostsTest {
             if is_named { "yes" } else { "no" }.to_owned(),
             pauses
                 .max()
-                .map(|(pause, store)| format!("{} ({store})", show(pause)))
+                .map(|(pause, store)| format!("{} ({store})", format_duration(pause)))
                 .unwrap_or_default(),
-            refused.max().map_or_default(show),
-            self.lost().saturating_sub(lost_before).to_string(),
+            refused.max().map_or_default(format_duration),
+            self.lost_writes().saturating_sub(lost_before).to_string(),
             requests
                 .iter()
                 .map(|lane| lane.ledger().failures(during.0, during.1).0)
@@ -170,7 +172,9 @@ impl HostsTest {
 
     async fn repair(&mut self, injection: &Injection, step: &str) -> Result<()> {
         if injection.calls.is_empty() {
-            return self.revive(&injection.host, Fault::Killed, step).await;
+            return self
+                .restore_host(&injection.host, Fault::Killed, step)
+                .await;
         }
         for (host, [_, end]) in &injection.calls {
             self.call(host, end).await?;
@@ -179,7 +183,7 @@ impl HostsTest {
         self.wait_healthy(bound, None).await?;
         let what = format!("all writes and requests succeed again ({step})");
         wait::until(&what, bound, INTERVAL, async || {
-            lane::recovered(&self.lanes, repaired)
+            lane::ensure_recovered(&self.lanes, repaired)
         })
         .await
         .map(drop)
@@ -194,7 +198,7 @@ impl HostsTest {
     }
 
     /// The acknowledged writes that were missing when they were last read back.
-    fn lost(&self) -> usize {
+    fn lost_writes(&self) -> usize {
         self.lanes
             .iter()
             .filter_map(|lane| Some(lane.ledger().last_audit.as_ref()?.lost.len()))

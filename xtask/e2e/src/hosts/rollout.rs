@@ -10,7 +10,7 @@ use lurus_spec::plan::{Plan, ProcedureKind};
 use lurus_spec::targets::hosts::Hosts;
 
 use super::change::{Change, GeneratedCluster};
-use super::{COMPOSE, HostsTest};
+use super::{COMPOSE_FILE, HostsTest};
 use crate::lane;
 use crate::runbook::{RunbookStep, steps};
 use crate::wait::{self, INTERVAL};
@@ -19,7 +19,11 @@ impl HostsTest {
     /// Brings the hosts to a description, but for what this test does not start or cannot see.
     pub(super) async fn roll_out(&mut self, described: &GeneratedCluster) -> Result<()> {
         self.open_projects(&described.hosts).await?;
-        let runs = |member: &str| self.projects.values().any(|project| project.has(member));
+        let runs = |member: &str| {
+            self.projects
+                .values()
+                .any(|project| project.has_service(member))
+        };
         let members = self.plan.members().map(|(_, member)| member.name.as_str());
         let absent: Vec<&str> = members.filter(|member| !runs(member)).collect();
         let components = self
@@ -28,9 +32,9 @@ impl HostsTest {
             .iter()
             .map(|start_step| start_step.component.as_str());
         let unchecked: Vec<&str> = components
-            .filter(|own| self.unchecked(own).is_some())
+            .filter(|own| self.check_skip_reason(own).is_some())
             .collect();
-        let part = &self.part;
+        let part = &self.subset;
         let narrow = |plan: &mut Plan| {
             plan.order
                 .retain(|start_step| part.has(start_step.component.as_str()));
@@ -58,15 +62,17 @@ impl HostsTest {
         let home = self.plan.cluster.as_str();
         let hosts = self.projects.iter().map(async |(host, project)| {
             let copy = format!("cp -a {older}/{host} {home} && cp -r {home}/system/etc /");
-            self.shell.types(&format!("ssh {host} '{copy}'")).await?;
+            self.shell
+                .run_command(&format!("ssh {host} '{copy}'"))
+                .await?;
             self.boot(host).await?;
             let services = project.layout().services().map(|(name, _)| name);
-            let services: Vec<&str> = services.filter(|name| project.has(name)).collect();
+            let services: Vec<&str> = services.filter(|name| project.has_service(name)).collect();
             let up = format!(
-                "docker compose -f {home}/{COMPOSE} up -d {}",
+                "docker compose -f {home}/{COMPOSE_FILE} up -d {}",
                 services.join(" ")
             );
-            self.shell.types(&format!("ssh {host} {up}")).await
+            self.shell.run_command(&format!("ssh {host} {up}")).await
         });
         try_join_all(hosts).await.map(drop)
     }
@@ -75,22 +81,22 @@ impl HostsTest {
     pub(super) async fn check_components(&mut self) {
         for start_step in &self.plan.order {
             let component = start_step.component.as_str();
-            if !self.part.has(component) {
+            if !self.subset.has(component) {
                 continue;
             }
-            if let Some(why) = self.unchecked(component) {
-                self.score
-                    .leave_out(&format!("the check of {component}"), why);
+            if let Some(why) = self.check_skip_reason(component) {
+                self.results
+                    .record_skip(&format!("the check of {component}"), why);
                 continue;
             }
-            let outcome = self.complete(component).await;
+            let outcome = self.retry_check_steps(component).await;
             let title = format!("{component}: its check passes");
-            self.score.check(component, &title, outcome);
+            self.results.check(component, &title, outcome);
         }
     }
 
     /// Repeats the steps of a check until they succeed.
-    async fn complete(&self, component: &str) -> Result<()> {
+    async fn retry_check_steps(&self, component: &str) -> Result<()> {
         for step in self.check(component) {
             let what = format!("{component}: {}", step.description.trim_end_matches(':'));
             let bound = match step.runs_tasks() {
@@ -98,7 +104,7 @@ impl HostsTest {
                 false => self.options.bounds.others * 4,
             };
             wait::until(&what, bound, INTERVAL, async || {
-                self.shell.does(&step).await
+                self.shell.run_step(&step).await
             })
             .await?;
         }
@@ -110,16 +116,20 @@ impl HostsTest {
     }
 
     /// Why the check of a component cannot succeed in this test.
-    fn unchecked(&self, component: &str) -> Option<&'static str> {
-        let runs = |member: &str| self.projects.values().any(|project| project.has(member));
+    fn check_skip_reason(&self, component: &str) -> Option<&'static str> {
+        let runs = |member: &str| {
+            self.projects
+                .values()
+                .any(|project| project.has_service(member))
+        };
         let members = self.plan.members();
-        let mut members = members.filter(|(own, _)| self.part.has(own.component.as_str()));
+        let mut members = members.filter(|(own, _)| self.subset.has(own.component.as_str()));
         let lacks_some = members.any(|(_, member)| !runs(member.name.as_str()));
         let mut start_steps = self.plan.order.iter();
         let watches = start_steps
             .any(|start_step| start_step.component.as_str() == component && start_step.watches);
         let check = self.check(component);
-        let asked = || check.iter().flat_map(|step| &step.lines);
+        let check_lines = || check.iter().flat_map(|step| &step.lines);
         let is_member = |name: &str| {
             self.plan
                 .members()
@@ -127,9 +137,9 @@ impl HostsTest {
         };
         if watches && lacks_some {
             Some("it checks every service, but some images are not available")
-        } else if asked().any(|line| is_member(&line.member) && !runs(&line.member)) {
+        } else if check_lines().any(|line| is_member(&line.member) && !runs(&line.member)) {
             Some("its images are not available")
-        } else if asked().any(|line| self.unseen.contains(&line.member)) {
+        } else if check_lines().any(|line| self.unchecked_services.contains(&line.member)) {
             Some("its ports are excluded on the command line")
         } else {
             None
@@ -137,15 +147,15 @@ impl HostsTest {
     }
 
     /// Applies a change while clients write.
-    pub(super) async fn make(&mut self, change: &Change) -> Result<()> {
+    pub(super) async fn apply_change(&mut self, change: &Change) -> Result<()> {
         let bounds = self.options.bounds;
         let step = change.description;
         eprintln!("{step}");
         self.wait_healthy(bounds.rejoin, None).await?;
         for line in &change.verify_commands {
-            let printed = self.shell.types(&line.types).await?;
+            let printed = self.shell.run_command(&line.command).await?;
             ensure!(
-                printed.trim() != change.answer,
+                printed.trim() != change.expected_output,
                 "{} has the new value before the change",
                 line.member
             );
@@ -153,23 +163,27 @@ impl HostsTest {
         lane::start(&mut self.lanes, "the change", bounds.others).await?;
         let first = Instant::now();
         self.roll_out(&change.after).await.context(step)?;
-        self.score
+        self.results
             .check("", &format!("the rollout ends ({step})"), Ok(()));
         let done = Instant::now();
         for line in &change.verify_commands {
-            let printed = self.shell.types(&line.types).await;
+            let printed = self.shell.run_command(&line.command).await;
             let title = format!("{} has the new value ({step})", line.member);
             let outcome = printed.and_then(|printed| {
-                ensure!(printed.trim() == change.answer, "it has {}", printed.trim());
+                ensure!(
+                    printed.trim() == change.expected_output,
+                    "it has {}",
+                    printed.trim()
+                );
                 Ok(())
             });
-            self.score.check("", &title, outcome);
+            self.results.check("", &title, outcome);
         }
-        lane::recover(&self.lanes, done, bounds.others, &mut self.score, step).await;
+        lane::check_recovery(&self.lanes, done, bounds.others, &mut self.results, step).await;
         lane::stop(&mut self.lanes).await?;
         let pause = ("during the change", (first, Instant::now()));
         self.check_pauses(&[], step, &[pause]);
         self.read_back(step).await;
-        self.give_back(step).await
+        self.restore_roles(step).await
     }
 }

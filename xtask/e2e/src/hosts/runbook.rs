@@ -18,7 +18,7 @@ impl RunbookStep {
     /// Whether it runs scheduled tasks now, and waits for their end.
     pub(super) fn runs_tasks(&self) -> bool {
         let mut lines = self.lines.iter();
-        lines.any(|line| line.types.contains(" systemctl start "))
+        lines.any(|line| line.command.contains(" systemctl start "))
     }
 }
 
@@ -29,7 +29,7 @@ pub(super) struct SshShell {
 }
 
 /// The time limit for a command: the longest stop grace period plus the slowest start.
-const LINE: Duration = Duration::from_secs(300);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(300);
 
 impl SshShell {
     /// Reaches hosts through `program`. Fills `tools`, which the hosts have to be able to read.
@@ -39,7 +39,7 @@ impl SshShell {
         fs::write(&doubles, include_str!("doubles.sh"))?;
         let mut command = Command::new("sh");
         command.args([&doubles, &tools]).arg(program);
-        process::run("doubles.sh", command, LINE).await?;
+        process::run("doubles.sh", command, COMMAND_TIMEOUT).await?;
         Ok(Self { tools })
     }
 
@@ -54,7 +54,7 @@ impl SshShell {
         let mut command = Command::new("sh");
         command.args(["-c", line]);
         command.env("PATH", format!("{}:{path}", self.tools));
-        let output = process::output(line, line, command, LINE).await?;
+        let output = process::output(line, line, command, COMMAND_TIMEOUT).await?;
         let mut printed = String::from_utf8_lossy_owned(output.stdout);
         if !output.status.success() {
             printed += &String::from_utf8_lossy(&output.stderr);
@@ -63,7 +63,7 @@ impl SshShell {
     }
 
     /// Runs a command that must succeed.
-    pub(super) async fn types(&self, line: &str) -> Result<String> {
+    pub(super) async fn run_command(&self, line: &str) -> Result<String> {
         let (printed, succeeded) = self.output(line).await?;
         let last = last_lines(printed.lines());
         ensure!(succeeded, "`{line}` failed: {last}");
@@ -72,10 +72,13 @@ impl SshShell {
 
     /// Runs a step, and compares its output with the runbook. If the runbook shows an output, the command may fail: then only the
     /// output counts.
-    pub(super) async fn does(&self, step: &RunbookStep) -> Result<()> {
-        let followed = step.follow(async |line| match step.expect {
-            Some(_) => Ok(self.output(&format!("exec 2>&1\n{}", line.types)).await?.0),
-            None => self.types(&line.types).await,
+    pub(super) async fn run_step(&self, step: &RunbookStep) -> Result<()> {
+        let followed = step.execute(async |line| match step.expect {
+            Some(_) => Ok(self
+                .output(&format!("exec 2>&1\n{}", line.command))
+                .await?
+                .0),
+            None => self.run_command(&line.command).await,
         });
         followed.await.map(drop)
     }
@@ -119,11 +122,11 @@ mod tests {
             outputs: expected_output.clone(),
             ..RunbookStep::default()
         };
-        let missing = shell.types("ssh node-1 sudo systemctl start no-such-task");
+        let missing = shell.run_command("ssh node-1 sudo systemctl start no-such-task");
         let why = missing.await.unwrap_err().to_string();
         assert!(why.contains("/no-such-task.service"), "{why}");
-        shell.does(&step("eth0 UP 10.0.0.12/…")).await.unwrap();
-        let why = shell.does(&step("eth0 DOWN …")).await.unwrap_err();
+        shell.run_step(&step("eth0 UP 10.0.0.12/…")).await.unwrap();
+        let why = shell.run_step(&step("eth0 DOWN …")).await.unwrap_err();
         assert!(why.to_string().contains("this output: eth0 DOWN"), "{why}");
     }
 }

@@ -13,7 +13,7 @@ use lurus_spec::plan::{ExternalClients, Member, Plan};
 use super::subset::ComponentSubset;
 
 /// The name of the machine outside of the cluster.
-pub(super) const CLIENT: &str = "client";
+pub(super) const CLIENT_HOST: &str = "client";
 
 #[derive(Debug)]
 pub(super) struct Site {
@@ -30,11 +30,11 @@ pub(super) struct Site {
 pub(super) struct MemberPort {
     /// The member's service.
     pub(super) service: String,
-    pub(super) at: SocketAddr,
+    pub(super) address: SocketAddr,
     /// The hosts whose members need it.
-    pub(super) from: BTreeSet<String>,
+    pub(super) caller_hosts: BTreeSet<String>,
     /// Whether it is a public port.
-    pub(super) anyone: bool,
+    pub(super) is_public: bool,
 }
 
 impl Site {
@@ -47,7 +47,7 @@ impl Site {
             hosts.len()
         );
         let client = plan.inventory.networks().iter().map(|network| {
-            let ip = free(plan, network.cidr);
+            let ip = last_free_address(plan, network.cidr);
             let ip = ip.with_context(|| format!("network {} has no free address", network.name));
             ip.map(|ip| ip.addr().into())
         });
@@ -75,14 +75,14 @@ pub(super) fn hosts(plan: &Plan) -> BTreeMap<String, Vec<IpAddr>> {
 }
 
 /// The last free address of a network. A client with this address is a stranger to the cluster.
-fn free(plan: &Plan, network: Cidr) -> Option<Ip> {
+fn last_free_address(plan: &Plan, network: Cidr) -> Option<Ip> {
     let hosts = plan.inventory.hosts().iter();
     let gateways = plan.inventory.networks().iter();
     let taken: BTreeSet<Ip> = hosts
         .flat_map(|host| &host.addresses)
         .map(|address| address.ip)
         .chain(gateways.map(|network| network.gateway))
-        .chain(plan.floating.iter().map(|floating| floating.ip))
+        .chain(plan.floating_ips.iter().map(|floating| floating.ip))
         .collect();
     // The very last addresses are skipped, because some sites give them to routers. The search is limited, because a network
     // may be large.
@@ -106,16 +106,16 @@ fn ports(plan: &Plan, part: &ComponentSubset) -> Vec<MemberPort> {
                 .flat_map(|caller| &caller.members)
                 .filter(|caller: &&Member| caller.host != member.host)
                 .map(|caller| caller.host.to_string());
-            let anyone = plan.ingress.iter().any(|opening| {
+            let is_public = plan.ingress.iter().any(|opening| {
                 opening.group == workload.name
                     && opening.port == port.name
                     && matches!(opening.from, ExternalClients::Anyone)
             });
             entry_points.push(MemberPort {
                 service: member.name.to_string(),
-                at: SocketAddr::new(member.address.addr().into(), port.port.get()),
-                from: from.collect(),
-                anyone,
+                address: SocketAddr::new(member.address.addr().into(), port.port.get()),
+                caller_hosts: from.collect(),
+                is_public,
             });
         }
     }
@@ -123,7 +123,7 @@ fn ports(plan: &Plan, part: &ComponentSubset) -> Vec<MemberPort> {
 }
 
 /// A host in the format of the program that creates it.
-pub(super) fn named(name: &str, addresses: &[IpAddr]) -> String {
+pub(super) fn host_argument(name: &str, addresses: &[IpAddr]) -> String {
     let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
     format!("{name}={}", addresses.join(","))
 }
@@ -144,7 +144,7 @@ mod tests {
         let site = Site::new(plan, &part).unwrap();
         let (name, addresses) = site.hosts.first_key_value().unwrap();
         assert_eq!(
-            named(name, addresses),
+            host_argument(name, addresses),
             "node-1=10.0.0.11,10.0.1.11,10.0.2.11"
         );
         assert!(

@@ -13,7 +13,7 @@ use lurus_spec::targets::compose::ComposeService;
 use lurus_spec::yaml;
 use serde_json::Value;
 
-use super::COMPOSE;
+use super::COMPOSE_FILE;
 
 /// The components that are started; empty for all.
 pub(super) struct ComponentSubset(BTreeSet<String>);
@@ -43,26 +43,26 @@ impl ComponentSubset {
     }
 
     /// Removes the other components from every compose file below `root`, and from the data for clients in `folder`.
-    pub(super) fn cut(&self, root: &Utf8Path, folder: &Utf8Path) -> Result<()> {
+    pub(super) fn remove_other_components(&self, root: &Utf8Path, folder: &Utf8Path) -> Result<()> {
         if self.0.is_empty() {
             return Ok(());
         }
         for entry in walkdir::WalkDir::new(root) {
             let entry = entry?;
-            if entry.file_name() == COMPOSE {
+            if entry.file_name() == COMPOSE_FILE {
                 let text = fs::read_to_string(entry.path())?;
-                fs::write(entry.path(), self.services(&text)?)?;
+                fs::write(entry.path(), self.filter_services(&text)?)?;
             }
         }
         let file = folder.join("clients.json");
         let clients = serde_json::from_str(&fs::read_to_string(&file)?)?;
-        fs::write(file, self.clients(clients).to_string())?;
+        fs::write(file, self.filter_clients(clients).to_string())?;
         Ok(())
     }
 
     /// A compose file with only the services of this part, which are found by their label. The result is JSON, which is
     /// valid YAML.
-    fn services(&self, text: &str) -> Result<String> {
+    fn filter_services(&self, text: &str) -> Result<String> {
         let mut file = yaml::value(text).map_err(Error::msg)?;
         if let Some(services) = file["services"].as_object_mut() {
             services.retain(|_, service| {
@@ -76,7 +76,7 @@ impl ComponentSubset {
     }
 
     /// The data for clients of this part. Each entry names its component; floating addresses are listed by component.
-    fn clients(&self, mut clients: Value) -> Value {
+    fn filter_clients(&self, mut clients: Value) -> Value {
         for (name, value) in clients.as_object_mut().into_iter().flatten() {
             if let Some(entries) = value.as_array_mut() {
                 entries.retain(|entry| {
@@ -107,10 +107,13 @@ mod tests {
         let file =
             json!({"services": {"pg-1": labelled("pg"), "web-1": labelled("web")}, "volumes": {}});
         let kept = json!({"services": {"pg-1": labelled("pg")}, "volumes": {}});
-        assert_eq!(part.services(&file.to_string()).unwrap(), kept.to_string());
+        assert_eq!(
+            part.filter_services(&file.to_string()).unwrap(),
+            kept.to_string()
+        );
         let clients = json!({"cluster": "a", "https": [{"component": "web"}], "postgres": [{"component": "pg"}], "floating": {"web": []}});
         let left =
             json!({"cluster": "a", "https": [], "postgres": [{"component": "pg"}], "floating": {}});
-        assert_eq!(part.clients(clients), left);
+        assert_eq!(part.filter_clients(clients), left);
     }
 }

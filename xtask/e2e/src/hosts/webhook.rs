@@ -15,8 +15,8 @@ pub(super) const PORT: u16 = 9099;
 pub(super) fn add_receiver(cluster: &mut Cluster, address: SocketAddr) {
     for component in &mut cluster.components {
         let component: &mut dyn Any = component.as_mut();
-        if let Some(own) = component.downcast_mut::<Alertmanager>() {
-            *own = own
+        if let Some(alertmanager) = component.downcast_mut::<Alertmanager>() {
+            *alertmanager = alertmanager
                 .clone()
                 .receiver(Receiver::webhook("e2e", format!("http://{address}/")));
         }

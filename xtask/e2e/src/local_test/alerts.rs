@@ -29,10 +29,10 @@ const ALERT_TIMEOUT: Duration = Duration::from_secs(120);
 const LONG_CONDITION: Duration = Duration::from_secs(120);
 
 /// Time limit until an alert ends after its cause is removed.
-const ENDED: Duration = Duration::from_secs(180);
+const RESOLVE_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The interval between two queries for an alert. Prometheus itself scrapes only every few seconds.
-pub(super) const OFTEN: Duration = Duration::from_secs(2);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// An alert that the test waits for.
 pub(super) struct ExpectedAlert {
@@ -40,100 +40,105 @@ pub(super) struct ExpectedAlert {
     /// How long its condition must hold before it fires.
     pending_for: Duration,
     /// When the test created its cause.
-    begun: Instant,
+    caused_at: Instant,
 }
 
 impl ExpectedAlert {
     /// The time limit from the cause until Alertmanager has the alert.
-    fn bound(&self) -> Duration {
-        self.pending_for + self.alert.builds_up + ALERT_TIMEOUT
+    fn timeout(&self) -> Duration {
+        self.pending_for + self.alert.onset_delay + ALERT_TIMEOUT
     }
 
     /// Waits until Alertmanager has the alert. Returns the time since the cause.
-    async fn wait_firing(&self, watch: &Monitoring) -> (Result<()>, Duration) {
+    async fn wait_firing(&self, monitoring: &Monitoring) -> (Result<()>, Duration) {
         let what = format!("{} fires", self.alert.alert);
-        let left = self.bound().saturating_sub(self.begun.elapsed());
-        let came = wait::until(&what, left, OFTEN, async || {
-            let state = watch.state(self.alert.alert).await?;
+        let left = self.timeout().saturating_sub(self.caused_at.elapsed());
+        let fired = wait::until(&what, left, POLL_INTERVAL, async || {
+            let state = monitoring.state(self.alert.alert).await?;
             ensure!(state == AlertState::Received, "the alert is {state:?}");
             Ok(())
         });
-        (came.await, self.begun.elapsed())
+        (fired.await, self.caused_at.elapsed())
     }
 }
 
 impl LocalTest {
     /// Causes all alerts that the test can cause, at the same time. Returns the alerts that take long; their causes stay.
     pub(super) async fn trigger_alerts(&mut self) -> Result<Vec<ExpectedAlert>> {
-        let Some(watch) = self.watch.take() else {
+        let Some(monitoring) = self.monitoring.take() else {
             return Ok(Vec::new());
         };
         eprintln!("alerts");
-        let outcome = self.watched(&watch).await;
-        self.watch = Some(watch);
+        let outcome = self.expected_alerts(&monitoring).await;
+        self.monitoring = Some(monitoring);
         outcome
     }
 
     /// Runs rounds that the remaining causes do not affect, waits for the alerts of these causes, and removes them.
-    pub(super) async fn meanwhile(
+    pub(super) async fn run_rounds_awaiting_alerts(
         &mut self,
-        standing: Vec<ExpectedAlert>,
+        pending_alerts: Vec<ExpectedAlert>,
         rounds: &[Round],
     ) -> Result<()> {
-        let watch = self.watch.take();
-        let coming = async {
-            let Some(watch) = &watch else {
+        let monitoring = self.monitoring.take();
+        let alert_waits = async {
+            let Some(monitoring) = &monitoring else {
                 return Ok(Vec::new());
             };
-            let coming = standing.iter().map(|expected| expected.wait_firing(watch));
-            Ok(join_all(coming).await)
+            let alert_waits = pending_alerts
+                .iter()
+                .map(|expected| expected.wait_firing(monitoring));
+            Ok(join_all(alert_waits).await)
         };
-        let going = async {
+        let run_rounds = async {
             for round in rounds {
-                self.lose(round).await?;
+                self.run_round(round).await?;
             }
             anyhow::Ok(())
         };
-        let (came, ()) = futures_util::future::try_join(coming, going).await?;
-        if let Some(watch) = &watch
-            && !standing.is_empty()
+        let (fired, ()) = futures_util::future::try_join(alert_waits, run_rounds).await?;
+        if let Some(monitoring) = &monitoring
+            && !pending_alerts.is_empty()
         {
             eprintln!("alerts that take longer");
-            self.record_alerts(&standing, came);
-            self.end(watch, &standing).await?;
+            self.record_alerts(&pending_alerts, fired);
+            self.resolve_alerts(monitoring, &pending_alerts).await?;
         }
-        self.watch = watch;
+        self.monitoring = monitoring;
         Ok(())
     }
 
     /// Checks the targets, rules and panels. Returns the alerts, with the time for which each condition must hold.
     pub(super) async fn check_collection(
         &mut self,
-        watch: &Monitoring,
+        monitoring: &Monitoring,
     ) -> BTreeMap<String, Duration> {
-        for service in &self.unseen {
+        for service in &self.unmonitored_services {
             let what = format!("metrics of {service}");
-            self.score.leave_out(&what, "excluded on the command line");
+            self.results
+                .record_skip(&what, "excluded on the command line");
         }
         let start = Instant::now();
         let mut seen = 0;
         let what = "Prometheus sees every instance";
         let outcome = wait::until(what, SCRAPE_TIMEOUT, INTERVAL, async || {
-            let is_away = |name: &str| !self.project.has(name) || self.unseen.contains(name);
-            seen = watch.count_targets(is_away).await?;
+            let is_away = |name: &str| {
+                !self.project.has_service(name) || self.unmonitored_services.contains(name)
+            };
+            seen = monitoring.count_targets(is_away).await?;
             Ok(())
         })
         .await;
         let title = format!("monitoring: Prometheus sees all {seen} instances");
-        self.score.check("", &title, outcome);
-        self.score
+        self.results.check("", &title, outcome);
+        self.results
             .record_event("alerts", what, start, SCRAPE_TIMEOUT);
 
         let mut rules = BTreeMap::new();
         let left = SCRAPE_TIMEOUT.saturating_sub(start.elapsed());
         let what = "Prometheus evaluates every rule";
         let outcome = wait::until(what, left, INTERVAL, async || {
-            rules = watch.rules().await?;
+            rules = monitoring.rules().await?;
             Ok(())
         })
         .await;
@@ -141,46 +146,46 @@ impl LocalTest {
             "monitoring: Prometheus evaluates every rule, including {} alerts",
             rules.len()
         );
-        self.score.check("", &title, outcome);
-        self.values(watch).await;
+        self.results.check("", &title, outcome);
+        self.check_panel_values(monitoring).await;
         rules
     }
 
-    async fn watched(&mut self, watch: &Monitoring) -> Result<Vec<ExpectedAlert>> {
-        let rules = self.check_collection(watch).await;
+    async fn expected_alerts(&mut self, monitoring: &Monitoring) -> Result<Vec<ExpectedAlert>> {
+        let rules = self.check_collection(monitoring).await;
         let mut all = Vec::new();
         for service in &self.services {
             let Some(alert) = service.alert_case(&self.project).await? else {
                 continue;
             };
-            let Some(held) = rules.get(alert.alert) else {
+            let Some(pending_for) = rules.get(alert.alert) else {
                 let missing = Err(anyhow!("Prometheus has no rule with this name"));
                 let title = format!("{} fires ({})", alert.alert, alert.cause);
-                self.score.check(service.component(), &title, missing);
+                self.results.check(service.component(), &title, missing);
                 continue;
             };
             all.push(ExpectedAlert {
                 alert,
-                pending_for: *held,
-                begun: Instant::now(),
+                pending_for: *pending_for,
+                caused_at: Instant::now(),
             });
         }
-        self.provoke(watch, all).await
+        self.inject_causes(monitoring, all).await
     }
 
-    async fn provoke(
+    async fn inject_causes(
         &mut self,
-        watch: &Monitoring,
+        monitoring: &Monitoring,
         mut all: Vec<ExpectedAlert>,
     ) -> Result<Vec<ExpectedAlert>> {
         for ExpectedAlert { alert, .. } in &all {
-            let state = watch.state(alert.alert).await?;
+            let state = monitoring.state(alert.alert).await?;
             let silent = match state == AlertState::Silent {
                 true => Ok(()),
                 false => Err(anyhow!("the alert is {state:?} before the test causes it")),
             };
             let title = format!("{} does not fire while the cluster works", alert.alert);
-            self.score.check("", &title, silent);
+            self.results.check("", &title, silent);
         }
         for lane in self.lanes.iter_mut().filter(|lane| lane.address.is_some()) {
             lane.start();
@@ -191,63 +196,74 @@ impl LocalTest {
                 false => "",
             };
             eprintln!("  {}{stands}", expected.alert.cause);
-            expected.begun = Instant::now();
-            self.make(&expected.alert.cause).await?;
+            expected.caused_at = Instant::now();
+            self.apply_cause(&expected.alert.cause).await?;
         }
-        let (standing, short): (Vec<_>, Vec<_>) = all
+        let (pending_alerts, short): (Vec<_>, Vec<_>) = all
             .into_iter()
             .partition(|expected| expected.pending_for > LONG_CONDITION);
-        let came = join_all(short.iter().map(|expected| expected.wait_firing(watch))).await;
-        self.record_alerts(&short, came);
-        self.end(watch, &short).await?;
-        Ok(standing)
+        let fired = join_all(
+            short
+                .iter()
+                .map(|expected| expected.wait_firing(monitoring)),
+        )
+        .await;
+        self.record_alerts(&short, fired);
+        self.resolve_alerts(monitoring, &short).await?;
+        Ok(pending_alerts)
     }
 
     /// Records which alerts Alertmanager received, and when.
-    fn record_alerts(&mut self, all: &[ExpectedAlert], came: Vec<(Result<()>, Duration)>) {
-        for (expected, (came, after)) in all.iter().zip(came) {
+    fn record_alerts(&mut self, all: &[ExpectedAlert], fired: Vec<(Result<()>, Duration)>) {
+        for (expected, (fired, after)) in all.iter().zip(fired) {
             let AlertCase { alert, cause, .. } = &expected.alert;
             let title = format!("Alertmanager receives {alert} ({cause})");
-            self.score.check("", &title, came);
+            self.results.check("", &title, fired);
             let event = format!("Alertmanager receives {alert}");
-            let bound = expected.bound();
-            self.score.measure("alerts", &event, after, bound);
+            let bound = expected.timeout();
+            self.results.record_duration("alerts", &event, after, bound);
         }
     }
 
     /// Removes the causes, and waits until the alerts have ended and every member has rejoined.
-    async fn end(&mut self, watch: &Monitoring, all: &[ExpectedAlert]) -> Result<()> {
+    async fn resolve_alerts(
+        &mut self,
+        monitoring: &Monitoring,
+        all: &[ExpectedAlert],
+    ) -> Result<()> {
         let removed = Instant::now();
         for ExpectedAlert { alert, .. } in all {
-            self.undo(&alert.cause).await?;
+            self.undo_cause(&alert.cause).await?;
         }
         for lane in &mut self.lanes {
             lane.stop().await?;
         }
-        let ending = all.iter().map(async |ExpectedAlert { alert, .. }| {
+        let resolve_waits = all.iter().map(async |ExpectedAlert { alert, .. }| {
             let what = format!("{} ends", alert.alert);
-            let left = ENDED.saturating_sub(removed.elapsed());
-            let ended = wait::until(&what, left, OFTEN, async || {
-                let state = watch.state(alert.alert).await?;
+            let left = RESOLVE_TIMEOUT.saturating_sub(removed.elapsed());
+            let ended = wait::until(&what, left, POLL_INTERVAL, async || {
+                let state = monitoring.state(alert.alert).await?;
                 ensure!(state == AlertState::Silent, "the alert is {state:?}");
                 Ok(())
             });
             (ended.await, removed.elapsed())
         });
-        for (ExpectedAlert { alert, .. }, (ended, after)) in all.iter().zip(join_all(ending).await)
+        for (ExpectedAlert { alert, .. }, (ended, after)) in
+            all.iter().zip(join_all(resolve_waits).await)
         {
             let title = format!("{} ends after its cause is removed", alert.alert);
-            self.score.check("", &title, ended);
+            self.results.check("", &title, ended);
             let event = format!("{} has ended", alert.alert);
-            self.score.measure("alerts", &event, after, ENDED);
+            self.results
+                .record_duration("alerts", &event, after, RESOLVE_TIMEOUT);
         }
-        self.wait_healthy(self.bounds.rejoin).await?;
+        self.wait_healthy(self.limits.rejoin).await?;
         let of: Vec<&str> = all.iter().map(|expected| expected.alert.alert).collect();
         self.read_back(&format!("after {}", of.join(", "))).await;
         Ok(())
     }
 
-    async fn make(&self, cause: &Cause) -> Result<()> {
+    async fn apply_cause(&self, cause: &Cause) -> Result<()> {
         match cause {
             Cause::Stopped(services) => self.project.kill(services).await,
             Cause::Command {
@@ -256,7 +272,7 @@ impl LocalTest {
         }
     }
 
-    async fn undo(&self, cause: &Cause) -> Result<()> {
+    async fn undo_cause(&self, cause: &Cause) -> Result<()> {
         match cause {
             Cause::Stopped(services) => {
                 for service in services {

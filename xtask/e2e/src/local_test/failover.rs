@@ -13,26 +13,26 @@ use lurus_spec::targets::compose::ComposeService;
 use super::LocalTest;
 use super::round::{KilledMember, Round};
 use crate::lane::{self, Lane};
-use crate::results::show;
+use crate::results::format_duration;
 use crate::service::{Service, Victim};
 use crate::wait::{self, INTERVAL};
 
 /// The times of the events in a round.
 struct Timeline {
     /// The kill command was sent.
-    killed: Instant,
+    kill_sent_at: Instant,
     /// The members were dead. Requests that started earlier may fail with the member that answers them.
-    dead: Instant,
+    dead_at: Instant,
     /// The first killed member was started again.
-    started: Instant,
-    ended: Instant,
+    restarted_at: Instant,
+    ended_at: Instant,
 }
 
 impl LocalTest {
     /// Kills the members of a round while clients write, restarts them, and reads everything back.
-    pub(super) async fn lose(&mut self, round: &Round) -> Result<()> {
-        self.wait_healthy(self.bounds.rejoin).await?;
-        let losses = round.losses(&self.services, &self.project).await?;
+    pub(super) async fn run_round(&mut self, round: &Round) -> Result<()> {
+        self.wait_healthy(self.limits.rejoin).await?;
+        let losses = round.members_to_kill(&self.services, &self.project).await?;
         if losses.is_empty() {
             return Ok(());
         }
@@ -42,21 +42,21 @@ impl LocalTest {
             eprintln!("  killing {} ({})", victim.service, victim.role);
         }
 
-        lane::start(&mut self.lanes, "the fault", self.bounds.others).await?;
-        let killed = Instant::now();
-        let dead = self.kill(&losses, &fault).await?;
+        lane::start(&mut self.lanes, "the fault", self.limits.others).await?;
+        let kill_sent_at = Instant::now();
+        let dead_at = self.kill(&losses, &fault).await?;
         tokio::time::sleep(round.downtime()).await;
-        let started = Instant::now();
-        self.mend(&losses, &fault).await?;
+        let restarted_at = Instant::now();
+        self.restart_victims(&losses, &fault).await?;
         lane::stop(&mut self.lanes).await?;
-        let course = Timeline {
-            killed,
-            dead,
-            started,
-            ended: Instant::now(),
+        let timeline = Timeline {
+            kill_sent_at,
+            dead_at,
+            restarted_at,
+            ended_at: Instant::now(),
         };
-        self.check_pauses(round, &losses, &course);
-        self.check_requests(round, &losses, &course);
+        self.check_pauses(round, &losses, &timeline);
+        self.check_requests(round, &losses, &timeline);
         self.read_back(&format!("after: {fault}")).await;
         Ok(())
     }
@@ -79,11 +79,11 @@ impl LocalTest {
             if victim.lanes.is_empty() {
                 continue;
             }
-            let bound = self.bound(service_index);
+            let bound = self.pause_limit(service_index);
             let component = self.services[service_index].component();
             let what = format!("{component} works without {}", victim.service);
             let over = wait::until(&what, bound, INTERVAL / 5, async || {
-                self.taken_over(service_index, victim, dead).await
+                self.check_takeover(service_index, victim, dead).await
             })
             .await;
             let title = format!(
@@ -91,15 +91,15 @@ impl LocalTest {
                 bound.as_secs(),
                 victim.service
             );
-            self.score.check(component, &title, over);
+            self.results.check(component, &title, over);
         }
         Ok(dead)
     }
 
     /// Restarts the victims and waits until they have rejoined and all writes are acknowledged again.
-    async fn mend(&mut self, losses: &[KilledMember], fault: &str) -> Result<()> {
+    async fn restart_victims(&mut self, losses: &[KilledMember], fault: &str) -> Result<()> {
         let start = Instant::now();
-        let bound = self.bounds.rejoin;
+        let bound = self.limits.rejoin;
         let (project, victims) = (&self.project, losses.iter());
         let started = victims.map(async |loss| project.start(&loss.victim.service).await);
         try_join_all(started).await?;
@@ -107,29 +107,30 @@ impl LocalTest {
             let service = &victim.service;
             let left = bound.saturating_sub(start.elapsed());
             let what = format!("{service} is healthy again");
-            let healthy = async || self.project.ready(service).await;
+            let healthy = async || self.project.ensure_ready(service).await;
             let healthy = wait::until(&what, left, INTERVAL, healthy).await;
             let title = format!("{service} ({}) is healthy again ({fault})", victim.role);
             let group = self.project.layout().group(service);
-            self.score.check(group, &title, healthy);
-            self.score.record_event(fault, &what, start, bound);
+            self.results.check(group, &title, healthy);
+            self.results.record_event(fault, &what, start, bound);
         }
         let health = self
             .wait_healthy(bound.saturating_sub(start.elapsed()))
             .await;
         let title = format!("every member has rejoined and is up to date ({fault})");
-        self.score.check("", &title, health);
+        self.results.check("", &title, health);
 
-        let (mended, bound) = (Instant::now(), self.bounds.others);
-        lane::recover(&self.lanes, mended, bound, &mut self.score, fault).await;
+        let (repaired, bound) = (Instant::now(), self.limits.others);
+        lane::check_recovery(&self.lanes, repaired, bound, &mut self.results, fault).await;
         Ok(())
     }
 
     /// Whether another member has the role of the victim, and each client that depends on this role got an answer since `dead`.
-    async fn taken_over(&self, place: usize, victim: &Victim, dead: Instant) -> Result<()> {
+    async fn check_takeover(&self, place: usize, victim: &Victim, dead: Instant) -> Result<()> {
         let lanes = self.lanes.iter().filter(|lane| lane.service == place);
         let mut dependent = lanes.filter(|lane| victim.lanes.contains(&lane.key));
-        dependent.try_for_each(|lane| lane.expect(|ledger| ledger.answers_since(dead)))?;
+        dependent
+            .try_for_each(|lane| lane.ensure_ledger(|ledger| ledger.has_answer_since(dead)))?;
         let successor = self.services[place].leader(&self.project).await?;
         ensure!(
             successor.is_none_or(|successor| successor.service != victim.service),
@@ -141,42 +142,52 @@ impl LocalTest {
     }
 
     /// Compares the longest pause of each service with writes with its limit.
-    fn check_pauses(&mut self, round: &Round, losses: &[KilledMember], course: &Timeline) {
+    fn check_pauses(&mut self, round: &Round, losses: &[KilledMember], timeline: &Timeline) {
         let fault = round.title();
-        let keeping = self.services.iter().enumerate();
-        for (place, service) in keeping.filter(|(_, service)| service.is_durable()) {
+        let durable_services = self.services.iter().enumerate();
+        for (place, service) in durable_services.filter(|(_, service)| service.is_durable()) {
             let leads = |loss: &KilledMember| {
                 loss.service_index == Some(place) && !loss.victim.lanes.is_empty()
             };
             let bound = match losses.iter().any(leads) {
-                true => self.bound(place),
-                false => self.bounds.others,
+                true => self.pause_limit(place),
+                false => self.limits.others,
             };
             let lanes = self.unaffected_lanes(place, losses);
-            let during = (course.killed, course.ended);
+            let during = (timeline.kill_sent_at, timeline.ended_at);
             let Some((pause, outcome)) = lane::longest_pause(lanes, during, bound) else {
                 continue;
             };
-            let (component, limit) = (service.component(), show(bound));
+            let (component, limit) = (service.component(), format_duration(bound));
             let title = format!("{component}: no pause longer than {limit} ({fault})");
-            self.score.check(component, &title, outcome);
+            self.results.check(component, &title, outcome);
             let event = format!("longest pause of {component}");
-            self.score.measure(&fault, &event, pause, bound);
+            self.results.record_duration(&fault, &event, pause, bound);
         }
     }
 
     /// Compares how long requests from outside failed with the limit, after the loss and after the return.
-    fn check_requests(&mut self, round: &Round, losses: &[KilledMember], course: &Timeline) {
+    fn check_requests(&mut self, round: &Round, losses: &[KilledMember], timeline: &Timeline) {
         let fault = round.title();
-        let bound = round.edge_bound(&self.bounds);
+        let bound = round.edge_outage_limit(&self.limits);
         for (place, service) in self.services.iter().enumerate() {
             if !matches!(service, Service::Https(_)) {
                 continue;
             }
             let component = service.component();
             for (what, from, over, to) in [
-                ("the loss", course.killed, course.dead, course.started),
-                ("the return", course.started, course.started, course.ended),
+                (
+                    "the loss",
+                    timeline.kill_sent_at,
+                    timeline.dead_at,
+                    timeline.restarted_at,
+                ),
+                (
+                    "the return",
+                    timeline.restarted_at,
+                    timeline.restarted_at,
+                    timeline.ended_at,
+                ),
             ] {
                 let (mut failed, mut window, mut error) = (0, Duration::ZERO, None);
                 for lane in self.unaffected_lanes(place, losses) {
@@ -190,7 +201,11 @@ impl LocalTest {
                         error = Some(format!("{}: {why}", lane.title));
                     }
                 }
-                let (late, limit, why) = (show(window), show(bound), error.unwrap_or_default());
+                let (late, limit, why) = (
+                    format_duration(window),
+                    format_duration(bound),
+                    error.unwrap_or_default(),
+                );
                 let outcome = match window <= bound {
                     true => Ok(()),
                     false => Err(anyhow!(
@@ -200,12 +215,12 @@ impl LocalTest {
                 let title = format!(
                     "{component}: no request fails that starts more than {limit} after {what} ({fault})"
                 );
-                self.score.check(component, &title, outcome);
+                self.results.check(component, &title, outcome);
                 let event = match failed {
                     0 => format!("no request failed after {what}"),
                     _ => format!("{failed} requests failed after {what}, for"),
                 };
-                self.score.measure(&fault, &event, window, bound);
+                self.results.record_duration(&fault, &event, window, bound);
             }
         }
     }
@@ -239,13 +254,13 @@ impl LocalTest {
     }
 
     /// How long service `place` may pause when it loses its leader.
-    fn bound(&self, place: usize) -> Duration {
+    fn pause_limit(&self, place: usize) -> Duration {
         match &self.services[place] {
-            Service::Postgres(_) => self.bounds.postgres,
-            Service::RedisCluster(_) => self.bounds.redis,
-            Service::JetStream(_) => self.bounds.nats,
-            Service::Etcd(_) => self.bounds.others,
-            Service::Https(_) => self.bounds.edge,
+            Service::Postgres(_) => self.limits.postgres,
+            Service::RedisCluster(_) => self.limits.redis,
+            Service::JetStream(_) => self.limits.nats,
+            Service::Etcd(_) => self.limits.others,
+            Service::Https(_) => self.limits.edge,
         }
     }
 }

@@ -24,13 +24,13 @@ pub(super) enum Round {
     Followers,
     /// The leader of each component that only other components depend on, such as etcd, and one member of each group that serves
     /// no requests.
-    Bystanders(BTreeSet<String>),
+    DependencyLeaders(BTreeSet<String>),
     /// One member of each group at the same distance from the edge, on one host.
     Layer {
         groups: BTreeSet<String>,
         /// Whether the groups are behind the services that answer requests. Then an instance that depends on the lost member is
         /// not ready until that member is back.
-        behind: bool,
+        is_downstream: bool,
     },
 }
 
@@ -78,32 +78,32 @@ pub(super) fn rounds(
             | Service::Etcd(_) => stateful.extend(groups),
             Service::Https(https) => {
                 edge.extend(groups);
-                answering.extend(https.answering().map(str::to_owned));
+                answering.extend(https.backend_groups().map(str::to_owned));
             }
         }
     }
     for (name, service) in layout.services() {
-        if service.kind() == ServiceKind::Server && project.has(name) {
+        if service.kind() == ServiceKind::Server && project.has_service(name) {
             running.insert(layout.group(name).to_owned());
         }
     }
     let stateless = &running - &stateful;
     let layers = layers(&edge, entry_points, &stateless, flows);
-    let way: BTreeSet<String> = layers.iter().flatten().cloned().collect();
-    let bystanders = &stateless - &way;
+    let request_path: BTreeSet<String> = layers.iter().flatten().cloned().collect();
+    let bystanders = &stateless - &request_path;
     let mut depths = layers.iter();
     let answered_by = depths.rposition(|groups| !groups.is_disjoint(&answering));
     let layers = layers.into_iter().enumerate();
-    let way = layers.map(|(depth, groups)| Round::Layer {
+    let request_path = layers.map(|(depth, groups)| Round::Layer {
         groups,
-        behind: answered_by.is_none_or(|answers| depth > answers),
+        is_downstream: answered_by.is_none_or(|answers| depth > answers),
     });
     Rounds {
-        request_path: way.collect(),
+        request_path: request_path.collect(),
         members: vec![
             Round::Leaders,
             Round::Followers,
-            Round::Bystanders(bystanders),
+            Round::DependencyLeaders(bystanders),
         ],
     }
 }
@@ -128,7 +128,7 @@ fn layers(
             let mut layer = waiting.clone();
             layer.retain(|group| {
                 let mut others = waiting.iter().filter(|other| *other != group);
-                !others.any(|other| is_behind(group, other, flows))
+                !others.any(|other| is_downstream(group, other, flows))
             });
             // The remaining groups depend on each other in a cycle, so they are at the same distance.
             if layer.is_empty() {
@@ -144,7 +144,7 @@ fn layers(
 }
 
 /// Whether requests reach a group through another one.
-fn is_behind(group: &str, other: &str, flows: &BTreeMap<String, BTreeSet<String>>) -> bool {
+fn is_downstream(group: &str, other: &str, flows: &BTreeMap<String, BTreeSet<String>>) -> bool {
     let mut seen = BTreeSet::new();
     let mut next = vec![other];
     while let Some(from) = next.pop() {
@@ -164,7 +164,7 @@ impl Round {
         match self {
             Self::Leaders => "leaders lost".to_owned(),
             Self::Followers => "followers lost".to_owned(),
-            Self::Bystanders(_) => "bystanders lost".to_owned(),
+            Self::DependencyLeaders(_) => "bystanders lost".to_owned(),
             Self::Layer { groups, .. } => format!("one {} lost", listed(groups)),
         }
     }
@@ -173,22 +173,30 @@ impl Round {
     pub(super) fn downtime(&self) -> Duration {
         match self {
             Self::Leaders | Self::Followers | Self::Layer { .. } => DOWNTIME,
-            Self::Bystanders(_) => IDLE_DOWNTIME,
+            Self::DependencyLeaders(_) => IDLE_DOWNTIME,
         }
     }
 
     /// How long requests from outside may fail in this round.
-    pub(super) fn edge_bound(&self, bounds: &Limits) -> Duration {
+    pub(super) fn edge_outage_limit(&self, limits: &Limits) -> Duration {
         match self {
             // An answer needs every component, so requests fail until the last one is back.
-            Self::Leaders => bounds.postgres.max(bounds.redis).max(bounds.nats),
-            Self::Followers | Self::Layer { behind: true, .. } => bounds.others,
-            Self::Bystanders(_) | Self::Layer { behind: false, .. } => bounds.edge,
+            Self::Leaders => limits.postgres.max(limits.redis).max(limits.nats),
+            Self::Followers
+            | Self::Layer {
+                is_downstream: true,
+                ..
+            } => limits.others,
+            Self::DependencyLeaders(_)
+            | Self::Layer {
+                is_downstream: false,
+                ..
+            } => limits.edge,
         }
     }
 
     /// The members to kill, according to the current roles.
-    pub(super) async fn losses(
+    pub(super) async fn members_to_kill(
         &self,
         services: &[Service],
         project: &Project,
@@ -197,9 +205,11 @@ impl Round {
         for (service_index, service) in services.iter().enumerate() {
             let victim = match self {
                 Self::Leaders if service.is_durable() => service.leader(project).await?,
-                Self::Bystanders(_) if !service.is_durable() => service.leader(project).await?,
+                Self::DependencyLeaders(_) if !service.is_durable() => {
+                    service.leader(project).await?
+                }
                 Self::Followers => service.follower(project).await?,
-                Self::Leaders | Self::Bystanders(_) | Self::Layer { .. } => None,
+                Self::Leaders | Self::DependencyLeaders(_) | Self::Layer { .. } => None,
             };
             let service_index = Some(service_index);
             losses.extend(victim.map(|victim| KilledMember {
@@ -209,9 +219,9 @@ impl Round {
         }
         match self {
             Self::Leaders | Self::Followers => {}
-            Self::Bystanders(groups) | Self::Layer { groups, .. } => {
-                losses.extend(one_of_each(groups, project.layout(), |name| {
-                    project.has(name)
+            Self::DependencyLeaders(groups) | Self::Layer { groups, .. } => {
+                losses.extend(one_member_per_group(groups, project.layout(), |name| {
+                    project.has_service(name)
                 }));
             }
         }
@@ -220,7 +230,7 @@ impl Round {
 }
 
 /// One member of each group, all on the host that has members of the most groups, as if the host failed.
-fn one_of_each<'a>(
+fn one_member_per_group<'a>(
     groups: &'a BTreeSet<String>,
     layout: &'a Layout,
     has: impl Fn(&str) -> bool,
@@ -238,8 +248,8 @@ fn one_of_each<'a>(
     let host = hosts.into_iter().max_by_key(|(_, number)| *number);
     let host = host.map(|(host, _)| host);
     members.into_iter().filter_map(move |(group, members)| {
-        let there = members.iter().find(|(_, own)| Some(*own) == host);
-        let (name, _) = there.or(members.last())?;
+        let member_on_host = members.iter().find(|(_, own)| Some(*own) == host);
+        let (name, _) = member_on_host.or(members.last())?;
         let role = format!("one of {} {group}", members.len());
         let (victim, service_index) = (Victim::unused_member(name, role), None);
         Some(KilledMember {
@@ -294,7 +304,7 @@ mod tests {
         )
         .unwrap();
         let groups = set("a b c");
-        let lost = one_of_each(&groups, &layout, |name| name != "a-1");
+        let lost = one_member_per_group(&groups, &layout, |name| name != "a-1");
         let lost: Vec<String> = lost.map(|loss| loss.victim.service).collect();
         assert_eq!(lost, ["a-2", "b-2", "c"]);
     }

@@ -17,36 +17,38 @@ pub async fn prepare(
     let is_wanted = |member: &String| !unwanted.contains(member);
     let services = &mut drill.services;
     services.retain(|service| service.members().iter().all(is_wanted));
-    drill.project.leave_out(unwanted.clone());
+    drill.project.skip_services(unwanted.clone());
     drill.find_images().await?;
     drill.project.down(Volumes::Delete).await?;
-    Ok(drill.project.left_out() - &unwanted)
+    Ok(drill.project.skipped_services() - &unwanted)
 }
 
 /// Waits until all members have joined, and uses every service once.
-pub async fn use_services(drill: &mut LocalTest) -> Result<()> {
-    drill.wait_healthy(drill.bounds.rejoin).await?;
-    drill.use_once().await;
-    drill.listed().await;
+pub async fn exercise_services(drill: &mut LocalTest) -> Result<()> {
+    drill.wait_healthy(drill.limits.rejoin).await?;
+    drill.exercise_services().await;
+    drill.check_catalogues().await;
     Ok(())
 }
 
 /// Checks that Prometheus scrapes every target, evaluates every rule, and has no alert besides the `ignored` ones.
 pub async fn check_monitoring(drill: &mut LocalTest, ignored: &[&str]) -> Result<()> {
-    let has = |service: &str| drill.project.has(service);
-    let watch = Monitoring::new(
+    let has = |service: &str| drill.project.has_service(service);
+    let monitoring = Monitoring::new(
         &drill.clients,
         &drill.secrets,
         has,
-        drill.project.left_out(),
+        drill.project.skipped_services(),
     );
-    let watch = watch.context("Prometheus or Alertmanager is not started")?;
-    drill.check_collection(&watch).await;
-    let is_away = |service: &str| !drill.project.has(service) || drill.unseen.contains(service);
-    let outcome = watch
-        .wait_no_alerts(drill.bounds.rejoin, ignored, is_away)
+    let monitoring = monitoring.context("Prometheus or Alertmanager is not started")?;
+    drill.check_collection(&monitoring).await;
+    let is_away = |service: &str| {
+        !drill.project.has_service(service) || drill.unmonitored_services.contains(service)
+    };
+    let outcome = monitoring
+        .wait_no_alerts(drill.limits.rejoin, ignored, is_away)
         .await;
     let title = "monitoring: no alert is pending or firing";
-    drill.score.check("", title, outcome);
+    drill.results.check("", title, outcome);
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 
-use super::{Alert, ApiResponse, MonitoredServer, Monitoring, TARGETS, Targets};
+use super::{Alert, ApiResponse, MonitoredServer, Monitoring, TARGETS_PATH, Targets};
 use crate::wait;
 
 impl Monitoring {
@@ -19,7 +19,7 @@ impl Monitoring {
     ) -> Result<()> {
         let mut away = Vec::new();
         for MonitoredServer { client, .. } in &self.collectors {
-            let targets: ApiResponse<Targets> = client.json(TARGETS).await?;
+            let targets: ApiResponse<Targets> = client.get_json(TARGETS_PATH).await?;
             let targets = targets.data.active_targets.into_iter();
             away.extend(targets.filter(|target| is_away(target.host())));
         }

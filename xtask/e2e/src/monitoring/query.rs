@@ -8,7 +8,7 @@ use anyhow::{Context, Result, bail, ensure};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 
-use super::{ApiResponse, MonitoredServer, Monitoring, TARGETS, Targets};
+use super::{ApiResponse, MonitoredServer, Monitoring, TARGETS_PATH, Targets};
 use crate::dashboard::Panel;
 use crate::http::Client;
 
@@ -36,14 +36,14 @@ impl Monitoring {
     ///
     /// # Errors
     /// When a panel gets no answer. The error names the first one, and the reason.
-    pub(crate) async fn answers(&self, panels: &[Panel]) -> Result<()> {
+    pub(crate) async fn check_panel_queries(&self, panels: &[Panel]) -> Result<()> {
         for MonitoredServer { service, client } in &self.collectors {
             for Panel {
                 description,
                 expression,
             } in panels
             {
-                let path = format!("/api/v1/query?query={}", encoded(expression));
+                let path = format!("/api/v1/query?query={}", url_encode(expression));
                 let answer = client.get(&path).await?;
                 let read: QueryResponse =
                     serde_json::from_str(&answer.text).with_context(|| {
@@ -64,21 +64,21 @@ impl Monitoring {
     ///
     /// # Errors
     /// When an aggregate is missing, or the other Prometheus has none.
-    pub(crate) async fn aggregates(&self) -> Result<Option<usize>> {
+    pub(crate) async fn count_aggregates(&self) -> Result<Option<usize>> {
         let mut taken = None;
         for MonitoredServer { service, client } in &self.collectors {
-            let targets: ApiResponse<Targets> = client.json(TARGETS).await?;
+            let targets: ApiResponse<Targets> = client.get_json(TARGETS_PATH).await?;
             for target in &targets.data.active_targets {
-                let own = |source: &&MonitoredServer| source.service == target.host();
-                let Some(selector) = federated(&target.scrape_url) else {
+                let is_target_server = |source: &&MonitoredServer| source.service == target.host();
+                let Some(selector) = federation_selector(&target.scrape_url) else {
                     continue;
                 };
-                let Some(source) = self.collectors.iter().find(own) else {
+                let Some(source) = self.collectors.iter().find(is_target_server) else {
                     continue;
                 };
                 let (theirs, ours) = (
-                    names(&source.client, selector).await?,
-                    names(client, selector).await?,
+                    series_names(&source.client, selector).await?,
+                    series_names(client, selector).await?,
                 );
                 ensure!(
                     !theirs.is_empty(),
@@ -99,16 +99,16 @@ impl Monitoring {
 }
 
 /// The encoded selector in the address of a federation target; `None` for other addresses.
-fn federated(address: &str) -> Option<&str> {
+fn federation_selector(address: &str) -> Option<&str> {
     let (_, asked) = address.split_once("/federate?match%5B%5D=")?;
     asked.split('&').next()
 }
 
 /// The names of the series that match an encoded selector and have a value now.
-async fn names(client: &Client, selector: &str) -> Result<BTreeSet<String>> {
-    let count = encoded("count by (__name__) (");
+async fn series_names(client: &Client, selector: &str) -> Result<BTreeSet<String>> {
+    let count = url_encode("count by (__name__) (");
     let path = format!("/api/v1/query?query={count}{selector}%29");
-    let found: ApiResponse<QueryData> = client.json(&path).await?;
+    let found: ApiResponse<QueryData> = client.get_json(&path).await?;
     let series = found.data.result.into_iter();
     Ok(series
         .filter_map(|mut series| series.metric.remove("__name__"))
@@ -116,7 +116,7 @@ async fn names(client: &Client, selector: &str) -> Result<BTreeSet<String>> {
 }
 
 /// A text encoded for a URL.
-fn encoded(text: &str) -> String {
+fn url_encode(text: &str) -> String {
     utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
 }
 
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn a_text_is_encoded_byte_by_byte() {
-        assert_eq!(encoded("up{a=\"é\"}"), "up%7Ba%3D%22%C3%A9%22%7D");
+        assert_eq!(url_encode("up{a=\"é\"}"), "up%7Ba%3D%22%C3%A9%22%7D");
     }
 
     #[test]
@@ -134,10 +134,10 @@ mod tests {
         let address =
             "http://prometheus-1:9090/federate?match%5B%5D=%7B__name__%3D~%22job%3A.%2A%22%7D";
         assert_eq!(
-            federated(address),
+            federation_selector(address),
             Some("%7B__name__%3D~%22job%3A.%2A%22%7D")
         );
-        assert_eq!(federated("http://pg-1:8008/metrics"), None);
+        assert_eq!(federation_selector("http://pg-1:8008/metrics"), None);
     }
 
     #[test]

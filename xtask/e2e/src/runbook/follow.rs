@@ -6,39 +6,39 @@ use lurus_commands::tool::ExpectedOutput;
 use tokio::process::Command;
 
 use super::{Line, RunbookStep};
-use crate::shell::LINE;
+use crate::shell::COMMAND_TIMEOUT;
 use crate::{foreground, process};
 
 impl RunbookStep {
-    /// Gives each command to `types`, once and in order. Returns what they have printed together, which has to be what the step shows.
-    pub async fn follow(
+    /// Gives each command to `run_command`, once and in order. Returns what they have printed together, which has to be what the step shows.
+    pub async fn execute(
         &self,
-        mut types: impl AsyncFnMut(&Line) -> Result<String>,
+        mut run_command: impl AsyncFnMut(&Line) -> Result<String>,
     ) -> Result<String> {
         let mut printed = String::new();
         for mut line in self.lines.iter().cloned() {
-            if let Some(until) = &line.until {
-                line.types = foreground::ended(&line.types, until, &self.project);
+            if let Some(until) = &line.stop_text {
+                line.command = foreground::run_until_printed(&line.command, until, &self.project);
             }
             // Some programs do not end their last line.
-            printed += types(&line).await?.trim_end();
+            printed += run_command(&line).await?.trim_end();
             printed.push('\n');
         }
         if let Some(expect) = &self.expect {
-            self.compare(&printed, expect).await?;
+            self.check_output(&printed, expect).await?;
         }
         Ok(printed)
     }
 
     /// Fails unless the expected lines are among the printed ones.
-    pub async fn compare(&self, printed: &str, expect: &str) -> Result<()> {
+    pub async fn check_output(&self, printed: &str, expect: &str) -> Result<()> {
         let folder = tempfile::tempdir()?;
         fs::write(folder.path().join("printed"), printed)?;
-        let script =
-            ExpectedOutput::FUNCTIONS.to_owned() + &self.outputs.line("0", "cat printed", expect);
+        let script = ExpectedOutput::FUNCTIONS.to_owned()
+            + &self.outputs.poll_command("0", "cat printed", expect);
         let mut command = Command::new("sh");
         command.args(["-c", &script]).current_dir(folder.path());
-        process::run("the comparison", command, LINE)
+        process::run("the comparison", command, COMMAND_TIMEOUT)
             .await
             .map(drop)
     }
@@ -62,7 +62,7 @@ mod tests {
         };
         let shell = LocalShell("/".into());
         let followed = step
-            .follow(async |line| shell.types(&line.types).await)
+            .execute(async |line| shell.run_command(&line.command).await)
             .await;
         followed.unwrap_or_else(|why| format!("{why:#}"))
     }

@@ -14,7 +14,7 @@ pub struct Etcd {
 }
 
 /// How many entries a member may be behind the most recent one and still count as up to date.
-const LAG: u64 = 100;
+const MAX_LAG: u64 = 100;
 
 /// One element of `etcdctl endpoint status --write-out=json`.
 #[derive(Debug, Deserialize)]
@@ -53,12 +53,12 @@ impl Etcd {
         let statuses = answers.map(|(member, status)| Ok((member, status?)));
         let statuses = statuses.collect::<Result<Vec<_>>>()?;
         // The leader can be a member that joined after these.
-        ensure!(followed(&statuses)? != 0, "etcd has no leader");
+        ensure!(agreed_leader_id(&statuses)? != 0, "etcd has no leader");
         let indices = statuses.iter().map(|(_, status)| status.raft_index);
         let furthest = indices.max().unwrap_or(0);
         for (member, status) in statuses {
             let (service, behind) = (&member.service, furthest - status.raft_index);
-            ensure!(behind <= LAG, "{service} is {behind} entries behind");
+            ensure!(behind <= MAX_LAG, "{service} is {behind} entries behind");
         }
         Ok(())
     }
@@ -91,7 +91,7 @@ fn parse(text: &str) -> Result<Status> {
 }
 
 /// The id of the leader that all these members follow.
-fn followed(statuses: &[(&Member, Status)]) -> Result<u64> {
+fn agreed_leader_id(statuses: &[(&Member, Status)]) -> Result<u64> {
     let (_, first) = statuses.first().context("no member of etcd answers")?;
     let mut all = statuses.iter();
     let agree = all.all(|(_, status)| status.leader == first.leader);
@@ -101,7 +101,7 @@ fn followed(statuses: &[(&Member, Status)]) -> Result<u64> {
 
 /// The leader that all these members report.
 fn leader<'a>(statuses: &[(&'a Member, Status)]) -> Result<&'a Member> {
-    let followed = followed(statuses)?;
+    let followed = agreed_leader_id(statuses)?;
     let leads = |(_, status): &&(&Member, Status)| status.header.member_id == followed;
     let (leader, _) = statuses.iter().find(leads).context("etcd has no leader")?;
     Ok(leader)
@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     /// The output of etcd 3.5, shortened.
-    fn printed(member: u64, leader: u64) -> String {
+    fn sample_output(member: u64, leader: u64) -> String {
         format!(
             r#"[{{"Endpoint":"http://127.0.0.1:2379","Status":{{"header":{{"cluster_id":14841639068965178418,"member_id":{member},
             "revision":12,"raft_term":2}},"version":"3.5.16","dbSize":24576,"leader":{leader},"raftIndex":18,"raftTerm":2}}}}]"#
@@ -126,7 +126,7 @@ mod tests {
             .into();
         let mut statuses = Vec::new();
         for (member, (id, leader)) in members.iter().zip(pairs) {
-            statuses.push((member, parse(&printed(*id, *leader))?));
+            statuses.push((member, parse(&sample_output(*id, *leader))?));
         }
         Ok(leader(&statuses)?.service.clone())
     }

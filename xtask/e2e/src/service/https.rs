@@ -32,7 +32,7 @@ pub struct Writer {
 const MIN_GAP: Duration = Duration::from_millis(50);
 
 /// The number of events that must arrive separately.
-const APARTS: usize = 3;
+const MIN_SEPARATE_EVENTS: usize = 3;
 
 impl Https {
     /// `directory` is the folder of the contract, with the certificates that the operator provides.
@@ -47,7 +47,7 @@ impl Https {
     }
 
     /// The groups of services that answer on the routes.
-    pub fn answering(&self) -> impl Iterator<Item = &str> {
+    pub fn backend_groups(&self) -> impl Iterator<Item = &str> {
         self.entry.routes.iter().map(|route| route.to.as_str())
     }
 
@@ -65,15 +65,15 @@ impl Https {
                         format!("{component}: {to} answers https://{host}{path} through {through}")
                     }
                 };
-                let asked = async { self.writer(member, route)?.write().await.map(drop) };
-                steps.push((title, asked.await));
+                let request = async { self.writer(member, route)?.write().await.map(drop) };
+                steps.push((title, request.await));
             }
         }
         steps
     }
 
     /// Opens a WebSocket at `host/path` through each address.
-    pub async fn upgrades(&self, at: &str) -> Vec<CheckResult> {
+    pub async fn check_websocket(&self, at: &str) -> Vec<CheckResult> {
         let (host, path) = at.find('/').map_or((at, "/"), |slash| at.split_at(slash));
         let mut steps = Vec::new();
         for member in &self.entry.members {
@@ -96,11 +96,11 @@ impl Https {
             let mut routes = self.entry.routes.iter();
             routes.find(|route| route.streaming == streaming)
         };
-        let mut offers = Vec::new();
+        let mut lane_specs = Vec::new();
         for route in [first(false), first(true)].into_iter().flatten() {
             for member in &self.entry.members {
                 let Route { host, path, .. } = route;
-                offers.push(LaneSpec {
+                lane_specs.push(LaneSpec {
                     key: format!("{host}{path} {}", member.address),
                     title: format!("{host}{path} through {}", member.service),
                     address: Some(member.address.socket()),
@@ -108,19 +108,19 @@ impl Https {
                 });
             }
         }
-        Ok(offers)
+        Ok(lane_specs)
     }
 
     /// The alert for one stopped instance of an answering service, while its other instances work.
     pub fn alert_case(&self, layout: &Layout) -> Option<AlertCase> {
-        let group = self.answering().last()?;
+        let group = self.backend_groups().last()?;
         let instances = layout.services();
         let instances = instances.filter(|(name, _)| layout.group(name) == group);
         let (instance, _) = instances.last()?;
         Some(AlertCase {
             alert: "ServiceInstanceDown",
             cause: Cause::Stopped(vec![instance.to_owned()]),
-            builds_up: Duration::ZERO,
+            onset_delay: Duration::ZERO,
         })
     }
 
@@ -139,11 +139,11 @@ impl Writer {
 
     pub async fn write(&mut self) -> Result<WriteResult> {
         if self.streaming {
-            let moments = self.client.events(&self.path).await?;
-            check_streamed(&moments)?;
+            let arrival_times = self.client.event_times(&self.path).await?;
+            check_streamed(&arrival_times)?;
         } else {
             let answer = self.client.get(&self.path).await?;
-            let (status, text) = (answer.status, answer.beginning());
+            let (status, text) = (answer.status, answer.excerpt());
             ensure!(status == 200, "{status}: {text}");
         }
         // Requests store nothing that could be read back.
@@ -152,12 +152,12 @@ impl Writer {
 }
 
 /// Checks that the parts of a stream arrive when they are sent, and not all at the end.
-fn check_streamed(moments: &[Instant]) -> Result<()> {
-    let pairs = moments.windows(2);
+fn check_streamed(arrival_times: &[Instant]) -> Result<()> {
+    let pairs = arrival_times.windows(2);
     let apart = pairs.filter(|pair| pair[1].duration_since(pair[0]) >= MIN_GAP);
-    let (parts, apart) = (moments.len(), apart.count());
+    let (parts, apart) = (arrival_times.len(), apart.count());
     ensure!(
-        apart + 1 >= APARTS,
+        apart + 1 >= MIN_SEPARATE_EVENTS,
         "of {parts} parts only {apart} arrived separately: a proxy holds events back"
     );
     Ok(())

@@ -35,25 +35,25 @@ pub struct Writer {
 }
 
 /// The time limit for connecting to one server.
-const CONNECT: Duration = Duration::from_secs(2);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The time limit for one acknowledgement or one answer of the API.
-const RESPONSE: Duration = Duration::from_secs(2);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The time limit for the next message if the stream has more.
-const MESSAGE: Duration = Duration::from_secs(10);
+const MESSAGE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The pause between two requests for messages when no server answers.
-const RETRY: Duration = Duration::from_millis(200);
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The size of a message that fills a stream.
-const LARGE: i64 = 4096;
+const FILLER_MESSAGE_BYTES: i64 = 4096;
 
 /// The lane of the first use.
-const EXERCISE: &str = "exercise";
+const EXERCISE_LANE: &str = "exercise";
 
 /// The number of messages that the first use publishes.
-const EXERCISES: u64 = 3;
+const EXERCISE_MESSAGES: u64 = 3;
 
 impl JetStream {
     pub async fn exercise(&self) -> Vec<CheckResult> {
@@ -102,7 +102,7 @@ impl JetStream {
         Ok(self.follower().await?.map(|victim| AlertCase {
             alert: "NatsRoutesMissing",
             cause: Cause::Stopped(vec![victim.service]),
-            builds_up: Duration::ZERO,
+            onset_delay: Duration::ZERO,
         }))
     }
 
@@ -129,15 +129,15 @@ impl JetStream {
         }
         let mut messages = consumer.messages().await.map_err(|error| anyhow!(error))?;
         loop {
-            let next = tokio::time::timeout(MESSAGE, messages.next()).await;
+            let next = tokio::time::timeout(MESSAGE_TIMEOUT, messages.next()).await;
             let Ok(Some(message)) = next else {
                 bail!(
                     "the stream holds more messages, but none came within {} s",
-                    MESSAGE.as_secs()
+                    MESSAGE_TIMEOUT.as_secs()
                 );
             };
             let message = message.map_err(|error| anyhow!(error))?;
-            found.extend(parse(&self.lane(lane), &message.payload));
+            found.extend(parse(&self.lane_name(lane), &message.payload));
             if message.info().map_err(|error| anyhow!(error))?.pending == 0 {
                 return Ok(found);
             }
@@ -145,11 +145,11 @@ impl JetStream {
     }
 
     /// Publishes to many other subjects until the stream has nine tenths of what it may hold. Returns how many there are.
-    pub async fn fill(&self) -> Result<i64> {
+    pub async fn fill_stream(&self) -> Result<i64> {
         let capacity = self.stream().await?.cached_info().config.max_bytes;
-        let subjects = capacity / 10 * 9 / LARGE;
+        let subjects = capacity / 10 * 9 / FILLER_MESSAGE_BYTES;
         let context = self.clone().open().await?;
-        let payload = "x".repeat(usize::try_from(LARGE)?);
+        let payload = "x".repeat(usize::try_from(FILLER_MESSAGE_BYTES)?);
         for first in (0..subjects).step_by(100) {
             let mut promises = Vec::new();
             for number in first..subjects.min(first + 100) {
@@ -164,8 +164,8 @@ impl JetStream {
 
     /// Publishes a few messages, and consumes and acknowledges each.
     async fn publish_and_consume(&self) -> Result<()> {
-        let mut writer = self.writer(EXERCISE);
-        for id in 1..=EXERCISES {
+        let mut writer = self.writer(EXERCISE_LANE);
+        for id in 1..=EXERCISE_MESSAGES {
             let write_result = writer.write(id).await;
             write_result.with_context(|| format!("message {id} is not acknowledged"))?;
         }
@@ -184,22 +184,30 @@ impl JetStream {
         let consumer = consumer.map_err(|error| anyhow!(error))?;
         let mut found = Vec::new();
         // A new consumer may not be available on every server yet. The server then answers 503.
-        wait::until("the messages", MESSAGE, RETRY, async || {
-            let batch = consumer.batch().max_messages(100);
-            let batch = batch.expires(Duration::from_secs(2)).messages().await;
-            let mut batch = batch.map_err(|error| anyhow!(error))?;
-            while let Some(message) = batch.next().await {
-                let message = message.map_err(|error| anyhow!(error))?;
-                message.ack().await.map_err(|error| anyhow!(error))?;
-                found.extend(parse(&self.lane(EXERCISE), &message.payload));
-            }
-            ensure!(found.len() >= (1..=EXERCISES).count(), "received {found:?}");
-            Ok(())
-        })
+        wait::until(
+            "the messages",
+            MESSAGE_TIMEOUT,
+            RETRY_INTERVAL,
+            async || {
+                let batch = consumer.batch().max_messages(100);
+                let batch = batch.expires(Duration::from_secs(2)).messages().await;
+                let mut batch = batch.map_err(|error| anyhow!(error))?;
+                while let Some(message) = batch.next().await {
+                    let message = message.map_err(|error| anyhow!(error))?;
+                    message.ack().await.map_err(|error| anyhow!(error))?;
+                    found.extend(parse(&self.lane_name(EXERCISE_LANE), &message.payload));
+                }
+                ensure!(
+                    found.len() >= (1..=EXERCISE_MESSAGES).count(),
+                    "received {found:?}"
+                );
+                Ok(())
+            },
+        )
         .await?;
         ensure!(
-            found == (1..=EXERCISES).collect::<Vec<_>>(),
-            "{EXERCISES} messages were published, but {found:?} were consumed"
+            found == (1..=EXERCISE_MESSAGES).collect::<Vec<_>>(),
+            "{EXERCISE_MESSAGES} messages were published, but {found:?} were consumed"
         );
         Ok(())
     }
@@ -216,14 +224,14 @@ impl JetStream {
     }
 
     /// The name of a lane in its messages.
-    fn lane(&self, key: &str) -> String {
+    fn lane_name(&self, key: &str) -> String {
         format!("{} {key}", self.writer)
     }
 
     fn writer(&self, lane: &str) -> Writer {
         Writer {
             subject: self.entry.subject.clone(),
-            lane: self.lane(lane),
+            lane: self.lane_name(lane),
             context: AdaptiveConnection::new(self.clone(), &self.trust),
         }
     }
@@ -233,7 +241,7 @@ impl Writer {
     pub async fn write(&mut self, id: u64) -> Result<WriteResult> {
         let context = self.context.take().await?;
         // It reconnects by itself, but only in the way in which it began.
-        if !self.context.has_choice() {
+        if !self.context.has_both_modes() {
             self.context.keep(context.clone());
         }
         let payload = format!("{} {id}", self.lane);
@@ -280,13 +288,13 @@ impl ConnectionMode for JetStream {
         let client = options
             .name("lurus-e2e")
             .ignore_discovered_servers()
-            .connection_timeout(CONNECT)
+            .connection_timeout(CONNECT_TIMEOUT)
             // Pings detect a server that is gone without closing its connections.
             .ping_interval(Duration::from_secs(2))
             .connect(servers?)
             .await?;
         Ok(jetstream::ContextBuilder::new()
-            .timeout(RESPONSE)
+            .timeout(RESPONSE_TIMEOUT)
             .build(client))
     }
 }

@@ -18,7 +18,7 @@ use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Config, NoTls};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
-use self::endpoints::{named, toward};
+use self::endpoints::{member_label, with_local_address};
 use self::replication::{Cluster, ClusterMember, check_healthy, follower, leader};
 use super::{AlertCase, Cause, CheckResult, FailureMode, LaneSpec, Victim};
 use crate::compose::{ContainerExec, Project};
@@ -37,7 +37,7 @@ pub struct Postgres {
     /// The connection strings of applications for the database that the test writes to.
     pub(super) dsns: Vec<Config>,
     /// The connection strings for other databases.
-    pub(super) others: Vec<Config>,
+    pub(super) other_dsns: Vec<Config>,
 }
 
 /// A client for one address that leads to the primary. It works like an application.
@@ -57,34 +57,35 @@ struct Endpoint {
 }
 
 /// The time limit for the connection of a lane. A statement has the time limit of the lane.
-const CONNECT: Duration = Duration::from_secs(3);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The time limit for a connection or a statement outside of the lanes.
-const STATEMENT: Duration = Duration::from_secs(20);
+const STATEMENT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The time limit until a row appears on a replica, including the balancer's checks.
-const REPLICA: Duration = Duration::from_secs(20);
+const REPLICATION_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Prints the ID of the process that replays WAL on a replica.
-const APPLIES: &str =
+const REPLAY_PID_QUERY: &str =
     "COPY (SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup') TO STDOUT";
 
 /// Prints the role and the state of a member, in Patroni's words.
-const ROLE: &str = "COPY (SELECT CASE WHEN pg_is_in_recovery() THEN 'replica' ELSE 'leader' END, \
+const ROLE_QUERY: &str = "COPY (SELECT CASE WHEN pg_is_in_recovery() THEN 'replica' ELSE 'leader' END, \
     CASE WHEN pg_is_in_recovery() THEN coalesce((SELECT status FROM pg_stat_wal_receiver), 'following nobody') \
     ELSE 'running' END) TO STDOUT";
 
 /// The replication lag that triggers the alert.
-const LAG: Duration = Duration::from_secs(30);
+const ALERT_LAG: Duration = Duration::from_secs(30);
 
 /// Ends the key of a lane that opens a new connection for each write.
-pub(crate) const RECONNECTING: &str = ", reconnecting";
+pub(crate) const RECONNECTING_SUFFIX: &str = ", reconnecting";
 
 /// The lane of the first use.
-const EXERCISE: &str = "exercise";
+const EXERCISE_LANE: &str = "exercise";
 
 /// The table has no key, so that duplicate rows are noticed.
-const TABLE: &str = "CREATE TABLE IF NOT EXISTS lurus_e2e (lane text NOT NULL, id bigint NOT NULL)";
+const CREATE_TABLE: &str =
+    "CREATE TABLE IF NOT EXISTS lurus_e2e (lane text NOT NULL, id bigint NOT NULL)";
 
 const INSERT: &str = "INSERT INTO lurus_e2e (lane, id) VALUES ($1, $2)";
 
@@ -97,30 +98,30 @@ impl Postgres {
         let mut steps = Vec::new();
         if !self.pool.is_empty() {
             let title = format!("{component}: the DSN of an application points to the pool");
-            let leads = self.to_pool().map(drop);
+            let leads = self.pool_dsn().map(drop);
             let missing = || {
                 anyhow!(
                     "no connections/*.env has a DSN for the pool: write `cluster.connection_files(&service)` for a service that uses it"
                 )
             };
             steps.push((title, leads.ok_or_else(missing)));
-            if let Some((given, member)) = self.dsn_for(&entry.write) {
+            if let Some((pool_configs, member)) = self.dsn_for(&entry.write) {
                 let title = format!(
                     "{component}: a migration with its own DSN keeps its session through {} and creates the table",
                     member.service
                 );
-                let config = toward(given, member.address);
+                let config = with_local_address(pool_configs, member.address);
                 steps.push((title, migration::migrate(&config, &self.trust).await));
             }
         }
         let direct = entry.write.iter();
         let direct = direct.map(|member| (member, "reads", self.config(member.address)));
-        let given = self.pooled().into_iter();
+        let pool_configs = self.pool_configs().into_iter();
         let how = "reads with the DSN of applications";
-        let given = given.map(|(member, config)| (member, how, config));
-        let connections: Vec<_> = direct.chain(given).collect();
+        let pool_configs = pool_configs.map(|(member, config)| (member, how, config));
+        let connections: Vec<_> = direct.chain(pool_configs).collect();
         for (id, (member, how, config)) in (1..).zip(&connections) {
-            let through = named(member);
+            let through = member_label(member);
             let title = format!("{component}: {role} writes and {how} through {through}");
             steps.push((title, self.write_once(config, id).await));
         }
@@ -129,42 +130,45 @@ impl Postgres {
             _ => "a replica",
         };
         for member in &entry.read {
-            let through = named(member);
+            let through = member_label(member);
             let title = format!("{component}: {role} reads from {source} through {through}");
             let what = "the rows are on a replica";
             let probe = async || self.read_replica(member.address, connections.len()).await;
-            steps.push((title, wait::until(what, REPLICA, INTERVAL, probe).await));
+            steps.push((
+                title,
+                wait::until(what, REPLICATION_TIMEOUT, INTERVAL, probe).await,
+            ));
         }
         steps
     }
 
-    pub fn lanes(&self, hazard: FailureMode) -> Vec<LaneSpec> {
+    pub fn lanes(&self, failure_mode: FailureMode) -> Vec<LaneSpec> {
         let connections = self.connections().into_iter();
         connections
-            .map(|(member, config)| self.offer(member, config, hazard, false))
+            .map(|(member, config)| self.lane_spec(member, config, failure_mode, false))
             .collect()
     }
 
     /// They bypass the pool, whose open connections would hide a server that accepts no new ones.
-    pub fn reconnecting_lanes(&self, hazard: FailureMode) -> Vec<LaneSpec> {
+    pub fn reconnecting_lanes(&self, failure_mode: FailureMode) -> Vec<LaneSpec> {
         let balancers = self.entry.write.iter();
         balancers
-            .map(|member| self.offer(member, self.config(member.address), hazard, true))
+            .map(|member| self.lane_spec(member, self.config(member.address), failure_mode, true))
             .collect()
     }
 
-    fn offer(
+    fn lane_spec(
         &self,
         member: &AddressedMember,
         config: Config,
-        hazard: FailureMode,
+        failure_mode: FailureMode,
         reconnects: bool,
     ) -> LaneSpec {
-        let answer = match hazard {
+        let answer = match failure_mode {
             FailureMode::Killed if !self.entry.synchronous => WriteResult::Unconfirmed,
             FailureMode::Killed | FailureMode::Stopped => WriteResult::Acknowledged,
         };
-        let suffix = if reconnects { RECONNECTING } else { "" };
+        let suffix = if reconnects { RECONNECTING_SUFFIX } else { "" };
         let key = format!("{}{suffix}", member.address);
         let entry_point = Endpoint {
             component: self.entry.component.clone(),
@@ -175,11 +179,11 @@ impl Postgres {
             title: format!(
                 "{} through {}{suffix}",
                 entry_point.component,
-                named(member)
+                member_label(member)
             ),
             address: Some(member.address.socket()),
             writer: super::Writer::Postgres(Writer {
-                lane: self.lane(&key),
+                lane: self.lane_name(&key),
                 answer,
                 reconnects,
                 client: AdaptiveConnection::new(entry_point, &self.trust),
@@ -224,17 +228,17 @@ impl Postgres {
             let shell = ["sh".to_owned(), "-c".to_owned(), script, "sh".to_owned()];
             let sql = self.entry.sql.iter().cloned();
             let args = shell.into_iter().chain(sql);
-            args.chain([APPLIES.to_owned()]).collect()
+            args.chain([REPLAY_PID_QUERY.to_owned()]).collect()
         };
         Ok(Some(AlertCase {
             alert: "PostgresReplicationLag",
             cause: Cause::Command {
                 service: victim.service,
-                does: "stops replaying WAL",
+                description: "stops replaying WAL",
                 command: signal("STOP"),
                 undo: signal("CONT"),
             },
-            builds_up: LAG,
+            onset_delay: ALERT_LAG,
         }))
     }
 
@@ -250,11 +254,11 @@ impl Postgres {
             .first()
             .context("the contract has no write address")?;
         let client = connect(config, &self.trust).await?;
-        select(&client, &self.lane(lane)).await
+        select(&client, &self.lane_name(lane)).await
     }
 
     /// The name of a lane in the table.
-    fn lane(&self, key: &str) -> String {
+    fn lane_name(&self, key: &str) -> String {
         format!("{} {key}", self.writer)
     }
 
@@ -262,28 +266,30 @@ impl Postgres {
     async fn write_once(&self, config: &Config, id: i64) -> Result<()> {
         let client = connect(config, &self.trust).await?;
         ensure!(
-            !in_recovery(&client).await?,
+            !is_in_recovery(&client).await?,
             "a replica answers where the primary is expected"
         );
         if self.entry.synchronous && self.entry.members.len() > 1 {
-            let standby = show(&client, "SHOW synchronous_standby_names").await?;
+            let standby = query_text(&client, "SHOW synchronous_standby_names").await?;
             ensure!(
                 !standby.is_empty(),
                 "no standby is synchronous, so an acknowledged row could be lost"
             );
-            let commit = show(&client, "SHOW synchronous_commit").await?;
+            let commit = query_text(&client, "SHOW synchronous_commit").await?;
             ensure!(
                 matches!(commit.as_str(), "on" | "remote_apply" | "remote_write"),
                 "synchronous_commit is {commit} for {}, so a commit does not wait for the standby",
                 self.entry.role
             );
         }
-        bounded(client.batch_execute(TABLE))
+        with_timeout(client.batch_execute(CREATE_TABLE))
             .await
             .context("cannot create the table")?;
-        bounded(client.execute_typed(INSERT, &[(&EXERCISE, Type::TEXT), (&id, Type::INT8)]))
-            .await?;
-        let found = select(&client, EXERCISE).await?;
+        with_timeout(
+            client.execute_typed(INSERT, &[(&EXERCISE_LANE, Type::TEXT), (&id, Type::INT8)]),
+        )
+        .await?;
+        let found = select(&client, EXERCISE_LANE).await?;
         ensure!(
             found.contains(&id.unsigned_abs()),
             "row {id} is missing after its commit"
@@ -295,10 +301,10 @@ impl Postgres {
     async fn read_replica(&self, address: LocalAddress, written: usize) -> Result<()> {
         let client = connect(&self.config(address), &self.trust).await?;
         ensure!(
-            in_recovery(&client).await? || self.entry.members.len() == 1,
+            is_in_recovery(&client).await? || self.entry.members.len() == 1,
             "the primary answers where a replica is expected"
         );
-        let found = select(&client, EXERCISE).await?.len();
+        let found = select(&client, EXERCISE_LANE).await?.len();
         ensure!(found == written, "found {found} of {written} rows");
         Ok(())
     }
@@ -333,7 +339,7 @@ impl Postgres {
     async fn member_views(&self, inside: &impl ContainerExec) -> Result<Cluster> {
         let mut members = Vec::new();
         for member in &self.entry.members {
-            let command = [self.entry.sql.as_slice(), &[ROLE.to_owned()]].concat();
+            let command = [self.entry.sql.as_slice(), &[ROLE_QUERY.to_owned()]].concat();
             let answer = inside.exec(&member.service, &command).await?;
             let (role, state) = answer
                 .trim()
@@ -375,18 +381,18 @@ impl ConnectionMode for Endpoint {
         let mut entries = clients.postgres.iter();
         let entry = entries.find(|entry| entry.component == self.component)?;
         let mut door = self.clone();
-        door.config.ssl_mode(endpoints::mode(entry));
+        door.config.ssl_mode(endpoints::tls_mode(entry));
         Some(door)
     }
 
     async fn open(self) -> Result<Client> {
-        connect_within(CONNECT, &self.config, &self.trust).await
+        connect_within(CONNECT_TIMEOUT, &self.config, &self.trust).await
     }
 }
 
 /// Connects for a check that is made only once, and must not fail because the machine is busy.
 async fn connect(config: &Config, trust: &ClusterCa) -> Result<Client> {
-    connect_within(STATEMENT, config, trust).await
+    connect_within(STATEMENT_TIMEOUT, config, trust).await
 }
 
 /// Connects. The connection ends with its client, which also gets its error, from the statement that failed.
@@ -409,27 +415,30 @@ async fn connect_within(limit: Duration, config: &Config, trust: &ClusterCa) -> 
 }
 
 async fn select(client: &Client, lane: &str) -> Result<Vec<u64>> {
-    let rows = bounded(client.query_typed(SELECT, &[(&lane, Type::TEXT)])).await?;
+    let rows = with_timeout(client.query_typed(SELECT, &[(&lane, Type::TEXT)])).await?;
     rows.iter()
         .map(|row| Ok(u64::try_from(row.try_get::<_, i64>(0)?)?))
         .collect()
 }
 
-async fn in_recovery(client: &Client) -> Result<bool> {
-    let row = bounded(client.query_typed_one("SELECT pg_is_in_recovery()", &[])).await?;
+async fn is_in_recovery(client: &Client) -> Result<bool> {
+    let row = with_timeout(client.query_typed_one("SELECT pg_is_in_recovery()", &[])).await?;
     Ok(row.try_get(0)?)
 }
 
-async fn show(client: &Client, statement: &str) -> Result<String> {
-    let row = bounded(client.query_typed_one(statement, &[])).await?;
+async fn query_text(client: &Client, statement: &str) -> Result<String> {
+    let row = with_timeout(client.query_typed_one(statement, &[])).await?;
     Ok(row.try_get(0)?)
 }
 
-async fn bounded<T>(
+async fn with_timeout<T>(
     statement: impl Future<Output = Result<T, tokio_postgres::Error>>,
 ) -> Result<T> {
-    match tokio::time::timeout(STATEMENT, statement).await {
+    match tokio::time::timeout(STATEMENT_TIMEOUT, statement).await {
         Ok(answer) => Ok(answer?),
-        Err(_) => bail!("a statement got no answer within {} s", STATEMENT.as_secs()),
+        Err(_) => bail!(
+            "a statement got no answer within {} s",
+            STATEMENT_TIMEOUT.as_secs()
+        ),
     }
 }

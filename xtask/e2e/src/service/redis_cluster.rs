@@ -43,22 +43,22 @@ pub struct Writer {
 }
 
 /// The time limit for connecting to one node.
-const CONNECT: Duration = Duration::from_secs(1);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The time limit for one answer of a node, including the wait for a replica.
-const RESPONSE: Duration = Duration::from_secs(1);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The time limit for the cluster client, including redirections and reconnections.
-const OVERALL: Duration = Duration::from_secs(2);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The time limit for a replica's confirmation, in milliseconds.
-const CONFIRMATION: u32 = 500;
+const REPLICA_ACK_TIMEOUT_MS: u32 = 500;
 
 /// The time limit for a planned failover to a replica.
-const GIVE_BACK: Duration = Duration::from_secs(15);
+const FAILBACK_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The number of keys that are read back at once.
-const BATCH: u64 = 500;
+const READ_BATCH_SIZE: u64 = 500;
 
 impl RedisCluster {
     pub async fn exercise(&self) -> Vec<CheckResult> {
@@ -68,11 +68,11 @@ impl RedisCluster {
     }
 
     pub async fn lanes(&self) -> Result<Vec<LaneSpec>> {
-        let mut offers = Vec::new();
+        let mut lane_specs = Vec::new();
         for node in self.masters().await? {
             let (first, last) = node.slots[0];
-            let tag = tag(first, last)?;
-            offers.push(LaneSpec {
+            let tag = hash_tag(first, last)?;
+            lane_specs.push(LaneSpec {
                 title: format!("{} slots {first}-{last}", self.entry.component),
                 address: None,
                 writer: super::Writer::RedisCluster(Writer {
@@ -83,7 +83,7 @@ impl RedisCluster {
                 key: tag,
             });
         }
-        Ok(offers)
+        Ok(lane_specs)
     }
 
     pub async fn leader(&self) -> Result<Victim> {
@@ -96,7 +96,7 @@ impl RedisCluster {
         Ok(Victim {
             service: member.service.clone(),
             role: format!("master of {}", self.entry.component),
-            lanes: vec![tag(first, last)?],
+            lanes: vec![hash_tag(first, last)?],
         })
     }
 
@@ -112,27 +112,27 @@ impl RedisCluster {
     /// The alert for the loss of a majority of masters. They stop at the same moment, so that no replica can take over. If only
     /// one shard is lost, the cluster still serves the others.
     pub async fn alert_case(&self) -> Result<Option<AlertCase>> {
-        let masters = self.masters_at().await?;
+        let masters = self.master_addresses().await?;
         let max = masters.iter().take(masters.len() / 2 + 1);
         let members = max.filter_map(|address| self.member_at(*address));
         Ok(Some(AlertCase {
             alert: "RedisClusterDown",
             cause: Cause::Stopped(members.map(|member| member.service.clone()).collect()),
-            builds_up: Duration::ZERO,
+            onset_delay: Duration::ZERO,
         }))
     }
 
     /// The addresses of the masters, in the order of their slots.
-    pub async fn masters_at(&self) -> Result<Vec<SocketAddr>> {
+    pub async fn master_addresses(&self) -> Result<Vec<SocketAddr>> {
         let masters = self.masters().await?.into_iter();
         Ok(masters.map(|node| node.address).collect())
     }
 
     /// Makes the members at these addresses masters again if they are replicas now. An operator does this after a failure,
     /// because masters that are all on one host would be lost together.
-    pub async fn give_back(&self, masters: &[SocketAddr]) -> Result<()> {
+    pub async fn restore_masters(&self, masters: &[SocketAddr]) -> Result<()> {
         for address in masters {
-            let now = self.masters_at().await?;
+            let now = self.master_addresses().await?;
             if let Some(member) = self.member_at(*address)
                 && !now.contains(address)
             {
@@ -141,12 +141,17 @@ impl RedisCluster {
             }
         }
         let what = "the masters are back at their members";
-        wait::until(what, GIVE_BACK, Duration::from_millis(200), async || {
-            let now = self.masters_at().await?;
-            let missing = masters.iter().filter(|address| !now.contains(address));
-            ensure!(missing.count() == 0, "masters are at {now:?}");
-            Ok(())
-        })
+        wait::until(
+            what,
+            FAILBACK_TIMEOUT,
+            Duration::from_millis(200),
+            async || {
+                let now = self.master_addresses().await?;
+                let missing = masters.iter().filter(|address| !now.contains(address));
+                ensure!(missing.count() == 0, "masters are at {now:?}");
+                Ok(())
+            },
+        )
         .await
     }
 
@@ -170,17 +175,17 @@ impl RedisCluster {
         let mut found = Vec::new();
         let mut first = 1;
         while first <= last {
-            let ids: Vec<u64> = (first..=last.min(first + BATCH - 1)).collect();
+            let ids: Vec<u64> = (first..=last.min(first + READ_BATCH_SIZE - 1)).collect();
             let mut pipeline = redis::pipe();
             for id in &ids {
                 pipeline.get(key(&self.writer, tag, *id));
             }
             let values: Vec<Option<u64>> = pipeline.query_async(&mut connection).await?;
             // A key with another value was not written by this lane, so it does not count as found.
-            let own = ids.into_iter().zip(values);
-            let own = own.filter(|(id, value)| *value == Some(*id));
-            found.extend(own.map(|(id, _)| id));
-            first += BATCH;
+            let stored = ids.into_iter().zip(values);
+            let stored = stored.filter(|(id, value)| *value == Some(*id));
+            found.extend(stored.map(|(id, _)| id));
+            first += READ_BATCH_SIZE;
         }
         Ok(found)
     }
@@ -190,7 +195,7 @@ impl RedisCluster {
         let mut connection = self.client()?.get_async_connection().await?;
         for node in self.masters().await? {
             let (first, last) = node.slots[0];
-            let key = format!("lurus-e2e:exercise:{{{}}}", tag(first, last)?);
+            let key = format!("lurus-e2e:exercise:{{{}}}", hash_tag(first, last)?);
             connection.set(&key, "written").await?;
             let value = connection.get(&key).await?;
             ensure!(
@@ -231,9 +236,9 @@ impl RedisCluster {
         let nodes = members.map(|member| self.connection_info(member));
         let nodes: Vec<ConnectionInfo> = nodes.collect::<Result<_>>()?;
         let builder = ClusterClient::builder(nodes)
-            .connection_timeout(CONNECT)
-            .response_timeout(RESPONSE)
-            .overall_response_timeout(Some(OVERALL));
+            .connection_timeout(CONNECT_TIMEOUT)
+            .response_timeout(RESPONSE_TIMEOUT)
+            .overall_response_timeout(Some(CLIENT_TIMEOUT));
         Ok(match self.entry.tls {
             true => builder.certs(cache::certificates(&self.trust)?).build()?,
             false => builder.build()?,
@@ -243,8 +248,8 @@ impl RedisCluster {
     async fn node(&self, member: &AddressedMember) -> Result<MultiplexedConnection> {
         let client = cache::client(self.connection_info(member)?, &self.trust)?;
         let config = AsyncConnectionConfig::new()
-            .set_connection_timeout(Some(CONNECT))
-            .set_response_timeout(Some(RESPONSE));
+            .set_connection_timeout(Some(CONNECT_TIMEOUT))
+            .set_response_timeout(Some(RESPONSE_TIMEOUT));
         Ok(client
             .get_multiplexed_async_connection_with_config(&config)
             .await?)
@@ -294,7 +299,11 @@ impl Writer {
         let key = key(&self.writer, &self.tag, id);
         let route = Route::with_key(&key, SlotAddr::Master);
         let mut pipeline = redis::pipe();
-        pipeline.set(&key, id).cmd("WAIT").arg(1).arg(CONFIRMATION);
+        pipeline
+            .set(&key, id)
+            .cmd("WAIT")
+            .arg(1)
+            .arg(REPLICA_ACK_TIMEOUT_MS);
         let values = connection
             .route_pipeline(pipeline, 0, 2, SingleNodeRoutingInfo::SpecificNode(route))
             .await?;
@@ -312,7 +321,7 @@ fn key(writer: &str, tag: &str, id: u64) -> String {
 }
 
 /// A hash tag whose slot is in the range, so that all keys of a lane are in one shard.
-fn tag(first: u16, last: u16) -> Result<String> {
+fn hash_tag(first: u16, last: u16) -> Result<String> {
     let slots = (first..=last).filter_map(redis::cluster_routing::Slot::new);
     let routes = slots.map(|slot| Route::with_slot(slot, SlotAddr::Master));
     let routes: Vec<Route> = routes.collect();
@@ -337,7 +346,7 @@ mod tests {
     #[test]
     fn a_tag_lies_in_its_range() {
         for (first, last) in [(0, 5460), (5461, 10922), (10923, 16383), (42, 42)] {
-            let tag = tag(first, last).unwrap();
+            let tag = hash_tag(first, last).unwrap();
             let route = Route::with_key(key("e2e", &tag, 7), SlotAddr::Master);
             let inside = (first..=last).any(|slot| Route::new(slot, SlotAddr::Master) == route);
             assert!(inside, "{tag} is outside of {first}-{last}");

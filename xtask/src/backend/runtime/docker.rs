@@ -3,19 +3,19 @@
 use lurus_spec::plan::{Kind, Member, MemberAction, Plan, Text, Workload};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::compose::{Container, ServiceKind};
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
-use super::FIRST_UPTIME;
-use super::UPTIME;
+use super::FIRST_MIN_UPTIME;
+use super::MIN_UPTIME;
 use super::is_unchecked;
 use super::start_timeout;
-use crate::step::{Reason, Restart};
+use crate::step::{Restart, RestartReason};
 
 /// A member may be ready as either kind: a task may still run, because it waits for members that start later.
-pub(crate) const ANY: &[ServiceKind] = &[ServiceKind::Server, ServiceKind::Task];
+pub(crate) const ANY_READY_KIND: &[ServiceKind] = &[ServiceKind::Server, ServiceKind::Task];
 
 /// The members that have a container. A scheduled task reads its files when it runs next.
-pub(super) fn with_container<'a, 'p>(
+pub(super) fn members_with_container<'a, 'p>(
     members: &'a [Restart<'p>],
 ) -> impl Iterator<Item = &'a Restart<'p>> {
     let members = members.iter();
@@ -31,7 +31,9 @@ pub(super) fn with_retry(up: &str) -> String {
 /// As what a member must be ready to be done with its restart.
 pub(super) fn ready_kinds(one: &Restart<'_>) -> &'static [ServiceKind] {
     match (one.reason, &one.workload.kind) {
-        (Reason::Changed | Reason::Forced | Reason::Replacement, _) => ANY,
+        (RestartReason::Changed | RestartReason::Forced | RestartReason::Replacement, _) => {
+            ANY_READY_KIND
+        }
         (_, Kind::Service) => &[ServiceKind::Server],
         // It writes the new value into a store.
         (_, Kind::Task { .. } | Kind::Scheduled(_)) => &[ServiceKind::Task],
@@ -48,7 +50,8 @@ pub(crate) fn wait_ready(
 ) -> Option<String> {
     let states = Container::ready_pattern(kinds);
     let project = plan.identity().project();
-    (!members.is_empty()).then(|| quoted(&[&["ready", &states, &project, host], members].concat()))
+    (!members.is_empty())
+        .then(|| shell_line(&[&["ready", &states, &project, host], members].concat()))
 }
 
 /// The line that waits until a member on a host passes its readiness check; `None` if it has none.
@@ -58,7 +61,7 @@ pub(crate) fn wait_serving(
     member: &Member,
     seconds: Option<u64>,
 ) -> Option<String> {
-    let [what, asks] = Hosts::gate(workload, member)?;
+    let [what, asks] = Hosts::readiness_gate(workload, member)?;
     let seconds = start_timeout(workload, seconds);
     Some(wait_for_check(
         plan,
@@ -98,7 +101,7 @@ pub(super) fn wait_for_check(
 ) -> String {
     let (seconds, project) = (seconds.to_string(), plan.identity().project());
     let name = member.name.as_str();
-    quoted(&["serves", &seconds, &project, host, name, what, asks])
+    shell_line(&["serves", &seconds, &project, host, name, what, asks])
 }
 
 /// The line that notices a release which crashes at once, in an instance that has no check at all.
@@ -108,7 +111,8 @@ pub(super) fn watch_release_uptime(
     one: &Restart<'_>,
     seconds: Option<u64>,
 ) -> Option<String> {
-    runs_for(plan, host, one.workload, one.member, seconds, UPTIME).filter(|_| one.is_release())
+    uptime_check(plan, host, one.workload, one.member, seconds, MIN_UPTIME)
+        .filter(|_| one.is_release())
 }
 
 /// The same for an instance on a host that has no former version to return to, or that an earlier run has started.
@@ -118,17 +122,17 @@ pub(crate) fn watch_uptime(
     member: &Member,
     seconds: Option<u64>,
 ) -> Option<String> {
-    runs_for(
+    uptime_check(
         plan,
         member.host.as_str(),
         workload,
         member,
         seconds,
-        FIRST_UPTIME,
+        FIRST_MIN_UPTIME,
     )
 }
 
-fn runs_for(
+fn uptime_check(
     plan: &Plan,
     host: &str,
     workload: &Workload,
@@ -140,7 +144,7 @@ fn runs_for(
     let [limit, uptime] = [start_timeout(workload, seconds), uptime].map(|time| time.to_string());
     let project = plan.identity().project();
     (is_instance && is_unchecked(workload)).then(|| {
-        quoted(&[
+        shell_line(&[
             "stays_up",
             &limit,
             &project,

@@ -5,16 +5,16 @@ use std::sync::{Mutex, PoisonError};
 
 use lurus_spec::plan::{MemberAction, Plan};
 use lurus_spec::targets::Target;
-use lurus_spec::targets::compose::FILL_SECRETS;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::compose::FILL_SECRETS_SCRIPT;
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
 use super::docker::{
-    ready_kinds, set_up, wait_for_check, wait_ready, wait_serving, watch_release_uptime,
-    watch_uptime, with_container, with_retry,
+    members_with_container, ready_kinds, set_up, wait_for_check, wait_ready, wait_serving,
+    watch_release_uptime, watch_uptime, with_retry,
 };
 use super::{READINESS_TIMEOUT, Runtime, start_timeout};
 use super::{Readiness, Unready};
-use crate::step::{Reason, Restart};
+use crate::step::{Restart, RestartReason};
 use crate::system::remote::Root;
 
 pub(crate) struct HostsRuntime<'p> {
@@ -45,7 +45,7 @@ impl<'p> HostsRuntime<'p> {
     }
 
     /// The same, while these hosts are down.
-    pub(crate) fn without(self, hosts: &[String]) -> Self {
+    pub(crate) fn without_hosts(self, hosts: &[String]) -> Self {
         let down_hosts = hosts.to_vec();
         Self { down_hosts, ..self }
     }
@@ -65,7 +65,7 @@ impl<'p> HostsRuntime<'p> {
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
         let is_first = installed.insert(host.to_owned());
-        is_first.then(|| Hosts::roll(self.plan, host, "take"))
+        is_first.then(|| Hosts::run_rollout_step(self.plan, host, "take"))
     }
 }
 
@@ -78,43 +78,43 @@ impl Runtime for HostsRuntime<'_> {
         &Hosts
     }
 
-    fn deliver(&self, host: &str, reason: Reason) -> Vec<String> {
+    fn deliver_files(&self, host: &str, reason: RestartReason) -> Vec<String> {
         match reason {
-            Reason::Changed | Reason::Forced | Reason::Replacement => {
+            RestartReason::Changed | RestartReason::Forced | RestartReason::Replacement => {
                 self.install(host).into_iter().collect()
             }
             // The whole folder could have other changes, or lack the certificates that are on the host.
-            Reason::Secrets => {
+            RestartReason::Secrets => {
                 let mut members = self
                     .plan
                     .members()
                     .filter(|(_, member)| member.host.as_str() == host);
                 let mut lines = vec![Hosts::upload(self.plan, host, ".env")];
                 if members.any(|(workload, _)| !workload.file_secrets.is_empty()) {
-                    let script = format!("{}/{FILL_SECRETS}", Hosts::folder(self.plan));
+                    let script = format!("{}/{FILL_SECRETS_SCRIPT}", Hosts::folder(self.plan));
                     lines.push(Root(host).run(&["sh", &script]));
                 }
                 lines
             }
             // All members get them before the first one reads them.
-            Reason::Certificates | Reason::ExpiredCertificates => Vec::new(),
-            Reason::Requested => Vec::new(),
+            RestartReason::Certificates | RestartReason::ExpiredCertificates => Vec::new(),
+            RestartReason::Requested => Vec::new(),
         }
     }
 
     fn restart(&self, members: &[Restart<'_>]) -> Vec<String> {
         let plan = self.plan;
-        let mut members: Vec<&Restart<'_>> = with_container(members).collect();
-        members.sort_by_key(|one| one.reason == Reason::Forced);
+        let mut members: Vec<&Restart<'_>> = members_with_container(members).collect();
+        members.sort_by_key(|one| one.reason == RestartReason::Forced);
         let alike = members.chunk_by(|one, next| one.reason == next.reason);
         let lines = alike.flat_map(|alike| {
             let names: Vec<&str> = alike.iter().map(|one| one.name()).collect();
             let (host, names) = (alike[0].host(), names.join(" "));
             match alike[0].reason {
-                Reason::Changed => vec![Hosts::up(plan, host, &names)],
-                Reason::Forced => vec![Hosts::renew(plan, host, &names)],
-                Reason::Replacement => vec![Hosts::exchange(plan, host, &names)],
-                Reason::Secrets if let Some(login) = &self.temporary_login => {
+                RestartReason::Changed => vec![Hosts::up(plan, host, &names)],
+                RestartReason::Forced => vec![Hosts::force_recreate(plan, host, &names)],
+                RestartReason::Replacement => vec![Hosts::up_removing_orphans(plan, host, &names)],
+                RestartReason::Secrets if let Some(login) = &self.temporary_login => {
                     let script = format!("{}/rollout.sh", Hosts::folder(plan));
                     let args = ["sh", &script, "log-in-as"]
                         .into_iter()
@@ -122,8 +122,10 @@ impl Runtime for HostsRuntime<'_> {
                         .chain(names.split(' '));
                     vec![with_retry(&Root(host).run(&Vec::from_iter(args)))]
                 }
-                Reason::Secrets => vec![with_retry(&Hosts::up(plan, host, &names))],
-                Reason::Requested | Reason::Certificates | Reason::ExpiredCertificates => {
+                RestartReason::Secrets => vec![with_retry(&Hosts::up(plan, host, &names))],
+                RestartReason::Requested
+                | RestartReason::Certificates
+                | RestartReason::ExpiredCertificates => {
                     let restart = |one: &&Restart<'_>| {
                         Hosts.command(plan, one.member, &MemberAction::Restart)
                     };
@@ -145,14 +147,14 @@ impl Runtime for HostsRuntime<'_> {
         args.extend(changes.iter().map(String::as_str));
         args.push("--");
         args.extend(waits.iter().map(String::as_str));
-        vec![quoted(&args)]
+        vec![shell_line(&args)]
     }
 
     fn revert(&self, one: &Restart<'_>) -> Vec<String> {
         let (plan, host) = (self.plan, one.host());
-        let revert = Hosts::roll(plan, host, &format!("revert {}", one.name()));
+        let revert = Hosts::run_rollout_step(plan, host, &format!("revert {}", one.name()));
         // The new check may be what is wrong with the release. COMPAT(0.2.0): the former files may have none.
-        let check = Hosts::gate(one.workload, one.member).map(|[_, new]| {
+        let check = Hosts::readiness_gate(one.workload, one.member).map(|[_, new]| {
             let either = format!(
                 "{} || {new}",
                 Hosts::passes_previous_check(plan, one.member)
@@ -183,7 +185,7 @@ impl Runtime for HostsRuntime<'_> {
 
     fn wait(&self, members: &[Restart<'_>]) -> Vec<String> {
         let plan = self.plan;
-        let item: Vec<&Restart<'_>> = with_container(members).collect();
+        let item: Vec<&Restart<'_>> = members_with_container(members).collect();
         let is_new = item.iter().all(|one| !one.is_running);
         let has_data = item.iter().any(|one| !one.workload.volumes.is_empty());
         let (mut lines, mut slow) = (Vec::new(), Vec::new());
@@ -192,7 +194,7 @@ impl Runtime for HostsRuntime<'_> {
             let instance = (one.workload, one.member);
             lines.extend(set_up(&Hosts, plan, one.host(), instance, self.timeout));
             lines.extend(watch_release_uptime(plan, one.host(), one, self.timeout));
-            if !one.is_running && one.reason == Reason::Changed {
+            if !one.is_running && one.reason == RestartReason::Changed {
                 lines.extend(watch_uptime(plan, one.workload, one.member, self.timeout));
             }
             // Docker runs a health check only every few seconds. Clients need that time to find a member without data again, but
@@ -207,7 +209,7 @@ impl Runtime for HostsRuntime<'_> {
                 ready_kinds(one),
             )) {
                 Some((asks, ready)) => {
-                    lines.push(format!("{} || {ready}", quoted(&["soon", &asks])))
+                    lines.push(format!("{} || {ready}", shell_line(&["soon", &asks])))
                 }
                 None => slow.push(one),
             }

@@ -2,12 +2,12 @@
 
 use lurus_spec::plan::{Kind, MemberAction, Plan};
 use lurus_spec::targets::Target;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 use lurus_spec::targets::k3s::K3s;
 use lurus_spec::targets::k3s::is_deployment;
 
 use super::Runtime;
-use crate::step::{Reason, Restart};
+use crate::step::{Restart, RestartReason};
 
 pub(crate) struct K3sRuntime<'p> {
     plan: &'p Plan,
@@ -29,7 +29,7 @@ impl Runtime for K3sRuntime<'_> {
     }
 
     /// Kubernetes has manifests and secrets once for all members.
-    fn deliver(&self, _host: &str, _reason: Reason) -> Vec<String> {
+    fn deliver_files(&self, _host: &str, _reason: RestartReason) -> Vec<String> {
         Vec::new()
     }
 
@@ -43,16 +43,15 @@ impl Runtime for K3sRuntime<'_> {
                 (_, Kind::Task { .. }) => {
                     Some(format!("set -e\n{}", K3s::rerun(plan, one.workload)))
                 }
-                (Reason::Changed | Reason::Forced | Reason::Replacement, Kind::Service)
-                    if !is_deployment(plan, one.workload) =>
-                {
-                    Some(quoted(&[
-                        "replaced",
-                        &space,
-                        one.workload.name.as_str(),
-                        one.name(),
-                    ]))
-                }
+                (
+                    RestartReason::Changed | RestartReason::Forced | RestartReason::Replacement,
+                    Kind::Service,
+                ) if !is_deployment(plan, one.workload) => Some(shell_line(&[
+                    "replaced",
+                    &space,
+                    one.workload.name.as_str(),
+                    one.name(),
+                ])),
                 (_, Kind::Service) => {
                     let restart = K3s.command(plan, one.member, &MemberAction::Restart)?;
                     Some(format!("set -e\n{restart}"))
@@ -63,9 +62,9 @@ impl Runtime for K3sRuntime<'_> {
 
     /// The commands that restart a member wait for its new pod, unless it is one of a DaemonSet.
     fn wait(&self, members: &[Restart<'_>]) -> Vec<String> {
-        let agents = members.iter().filter(|one| one.member.of_host);
+        let agents = members.iter().filter(|one| one.member.is_host_bound);
         agents
-            .map(|one| K3s::rolled_out(self.plan, one.workload))
+            .map(|one| K3s::wait_for_rollout_command(self.plan, one.workload))
             .collect()
     }
 }

@@ -2,16 +2,16 @@
 
 use lurus_spec::plan::{Member, MemberAction, Plan, Workload};
 use lurus_spec::targets::Target;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 use lurus_spec::targets::local::Local;
 
 use super::docker::{
-    ready_kinds, set_up, wait_for_check, wait_ready, watch_release_uptime, with_container,
+    members_with_container, ready_kinds, set_up, wait_for_check, wait_ready, watch_release_uptime,
     with_retry,
 };
 use super::{Runtime, start_timeout};
 use crate::backend::drain;
-use crate::step::{Reason, Restart};
+use crate::step::{Restart, RestartReason};
 
 pub(crate) struct LocalRuntime<'p> {
     plan: &'p Plan,
@@ -22,7 +22,7 @@ pub(crate) struct LocalRuntime<'p> {
 impl<'p> LocalRuntime<'p> {
     /// For a shell in the root of the repository.
     pub(crate) fn new(plan: &'p Plan) -> Self {
-        let file = Local::file(plan);
+        let file = Local::root_compose_file(plan);
         Self { plan, file }
     }
 
@@ -33,7 +33,7 @@ impl<'p> LocalRuntime<'p> {
     }
 
     /// The line that waits until a member serves its clients; `None` if no workload can tell.
-    pub(crate) fn serving(
+    pub(crate) fn wait_serving(
         &self,
         workload: &Workload,
         member: &Member,
@@ -41,7 +41,7 @@ impl<'p> LocalRuntime<'p> {
     ) -> Option<String> {
         let mut askers = self.plan.workloads.iter();
         let asks = askers.find_map(|asker| {
-            let args = asker.serving.get(&member.name)?;
+            let args = asker.serving_checks.get(&member.name)?;
             Local.query_command(self.plan, asker.members.first()?, args)
         })?;
         let seconds = start_timeout(workload, timeout);
@@ -69,12 +69,12 @@ impl Runtime for LocalRuntime<'_> {
     }
 
     /// Members mount the generated files.
-    fn deliver(&self, _host: &str, _reason: Reason) -> Vec<String> {
+    fn deliver_files(&self, _host: &str, _reason: RestartReason) -> Vec<String> {
         Vec::new()
     }
 
     fn restart(&self, members: &[Restart<'_>]) -> Vec<String> {
-        let lines = with_container(members).filter_map(|one| {
+        let lines = members_with_container(members).filter_map(|one| {
             let mut up = vec![
                 "docker",
                 "compose",
@@ -85,14 +85,17 @@ impl Runtime for LocalRuntime<'_> {
                 "--no-deps",
             ];
             // Compose may see no change in a member that is outdated for Lurus.
-            up.extend((one.reason != Reason::Secrets).then_some("--force-recreate"));
+            up.extend((one.reason != RestartReason::Secrets).then_some("--force-recreate"));
             up.push(one.name());
-            let up = quoted(&up);
+            let up = shell_line(&up);
             match one.reason {
-                Reason::Changed | Reason::Forced | Reason::Replacement | Reason::Secrets => {
-                    Some(with_retry(&up))
-                }
-                Reason::Requested | Reason::Certificates | Reason::ExpiredCertificates => {
+                RestartReason::Changed
+                | RestartReason::Forced
+                | RestartReason::Replacement
+                | RestartReason::Secrets => Some(with_retry(&up)),
+                RestartReason::Requested
+                | RestartReason::Certificates
+                | RestartReason::ExpiredCertificates => {
                     Local.command(self.plan, one.member, &MemberAction::Restart)
                 }
             }
@@ -102,10 +105,10 @@ impl Runtime for LocalRuntime<'_> {
 
     fn wait(&self, members: &[Restart<'_>]) -> Vec<String> {
         let plan = self.plan;
-        let lines = with_container(members).flat_map(|one| {
+        let lines = members_with_container(members).flat_map(|one| {
             // This machine may have no route to the containers, so a load balancer asks.
-            let check = drain::check(&Local, plan, one.member);
-            let is_awaited = one.is_running || one.reason == Reason::Requested;
+            let check = drain::readiness_command(&Local, plan, one.member);
+            let is_awaited = one.is_running || one.reason == RestartReason::Requested;
             let check = check.filter(|_| is_awaited && one.workload.health.is_none());
             let seconds = start_timeout(one.workload, None);
             let what = "pass its readiness check";

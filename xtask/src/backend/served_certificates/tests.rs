@@ -69,7 +69,7 @@ fn a_port_that_still_serves_the_old_certificate_is_named_with_both_serial_number
     let folder = Utf8Path::from_path(directory.path()).unwrap();
     for name in ["old", "new"] {
         std::fs::create_dir(folder.join(name)).unwrap();
-        tls::make(&folder.join(name)).unwrap();
+        tls::create_member_files(&folder.join(name)).unwrap();
     }
     let prelude =
         format!("{FUNCTIONS}export SSL_CERT_FILE=/dev/null; ssh() {{ shift; \"$@\"; }}\n");
@@ -80,10 +80,10 @@ fn a_port_that_still_serves_the_old_certificate_is_named_with_both_serial_number
     };
     let [old, new] = ["old", "new"].map(|name| {
         let line = format!("openssl x509 -noout -serial -in {name}/tls.crt");
-        shell.ask(&line).unwrap().trim().replace("serial=", "")
+        shell.query(&line).unwrap().trim().replace("serial=", "")
     });
     let verify = |file: &str, port: u16, kind: &str| {
-        shell.ask(&format!(
+        shell.query(&format!(
             "serves_certificate 0 db-1 {file}/tls.crt {port} {kind} from_host here 127.0.0.1"
         ))
     };
@@ -121,7 +121,7 @@ fn every_server_is_verified_on_every_target() {
         let mut all = Vec::new();
         for holder in holders(on.target(), plan)
             .iter()
-            .filter(|holder| holder.tls.serves.is_some())
+            .filter(|holder| holder.tls.server_certificate.is_some())
             // Its certificate is only for gossip, which no client sees.
             .filter(|holder| holder.workload.name.as_str() != "alertmanager")
         {
@@ -150,7 +150,7 @@ fn the_backup_of_an_interrupted_trial_counts_until_the_ca_changes() {
         folder: Utf8Path::from_path(directory.path()).unwrap(),
         prelude: format!("{FUNCTIONS}ssh() {{ shift 2; \"$@\"; }}\n"),
     };
-    let restored = shell.ask(
+    let restored = shell.query(
         "set -e; mkdir live
          try() { echo $1 >live/ca.crt; echo $2 | tee live/tls.key >live/tls.crt; back_up_certificate here live backup; }
          undo() { restore_certificate here live backup; cat live/tls.*; }

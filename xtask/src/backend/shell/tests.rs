@@ -2,7 +2,7 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 use super::FUNCTIONS;
 
@@ -35,17 +35,20 @@ const RELEASE: &str = "on_host a 60 'echo take >>did' 'echo up >>did' -- 'echo w
 #[test]
 fn one_call_changes_polls_and_brings_back_the_restart_count() {
     let hostile = "a 'b' \"$(c)\" \\n %s *";
-    let write = format!("{} >>did", quoted(&["sudo", "printf", "%s\\n", hostile]));
+    let write = format!(
+        "{} >>did",
+        shell_line(&["sudo", "printf", "%s\\n", hostile])
+    );
     let polls = "ssh a 'echo poll >>did; [ $(grep -c poll did) = 2 ]'";
-    let line = quoted(&[
+    let line = shell_line(&[
         "on_host",
         "a",
         "60",
-        &quoted(&["ssh", "a", &write]),
+        &shell_line(&["ssh", "a", &write]),
         // It must not read the rest of the script.
         "ssh a cat",
         "--",
-        &quoted(&["serves", "600", "shop", "a", "web-1", "answer", polls]),
+        &shell_line(&["serves", "600", "shop", "a", "web-1", "answer", polls]),
         "note_restarts shop a web-1",
     ]);
     let (status, did, output) = run(WORKS, &format!("{line} && cat restarts.shop.web-1 >>did"));

@@ -12,7 +12,7 @@ use lurus_spec::settings::Record;
 use walkdir::WalkDir;
 
 use super::term::{DangerKey, Edit};
-use super::undeployed::{MARK, marked, was_removed};
+use super::undeployed::{MARK, marked_clusters, was_removed};
 use super::{Allowed, Danger};
 use crate::repo::commit::Commit;
 use crate::repo::workspace::Workspace;
@@ -69,7 +69,7 @@ impl Consent {
         self.terms.iter().all(|term| match term {
             DangerKey::Setting(edit) => edit.is_obsolete(record),
             DangerKey::Effect(_) => is_reverted,
-            DangerKey::Abandoned => compiled.name.as_str() == compiled.known_as(),
+            DangerKey::Abandoned => compiled.name.as_str() == compiled.deployed_name(),
         })
     }
 }
@@ -105,11 +105,14 @@ impl Consents {
     }
 
     /// Those that were given since a commit. Without one there are none, because `gen` asks for every danger that it would write.
-    pub(crate) fn since(workspace: &Workspace, base: Option<&Commit>) -> Result<Self, Failure> {
+    pub(crate) fn given_since(
+        workspace: &Workspace,
+        base: Option<&Commit>,
+    ) -> Result<Self, Failure> {
         let generated = &workspace.generated;
         let Some(base) = base else {
             return Ok(Self {
-                undeployed: marked(workspace),
+                undeployed: marked_clusters(workspace),
                 ..Self::default()
             });
         };
@@ -129,7 +132,10 @@ impl Consents {
         self.undeployed.contains(cluster)
     }
 
-    fn of<'c>(&'c self, cluster: &'c str) -> impl Iterator<Item = (&'c Utf8PathBuf, &'c Consent)> {
+    fn for_cluster<'c>(
+        &'c self,
+        cluster: &'c str,
+    ) -> impl Iterator<Item = (&'c Utf8PathBuf, &'c Consent)> {
         let all = self.files.iter();
         all.filter(move |(path, _)| path.parent().and_then(Utf8Path::file_name) == Some(cluster))
     }
@@ -139,7 +145,9 @@ impl Consents {
         &'c self,
         cluster: &'c str,
     ) -> impl Iterator<Item = (&'c str, &'c str)> {
-        let terms = self.of(cluster).flat_map(|(_, consent)| &consent.terms);
+        let terms = self
+            .for_cluster(cluster)
+            .flat_map(|(_, consent)| &consent.terms);
         terms.filter_map(|term| {
             let DangerKey::Effect(text) = term else {
                 return None;
@@ -151,18 +159,23 @@ impl Consents {
 
     /// Marks the dangers of a cluster that are allowed. `record` has its described settings.
     pub(crate) fn apply(&self, cluster: &str, record: &Record, dangers: &mut [Danger]) {
-        let own = Vec::from_iter(self.of(cluster).map(|(_, consent)| consent));
+        let cluster_consents =
+            Vec::from_iter(self.for_cluster(cluster).map(|(_, consent)| consent));
         for danger in dangers {
             let used = danger.terms.iter().map(|term| match term {
-                DangerKey::Setting(edit) => chain(&own, edit, record),
+                DangerKey::Setting(edit) => shortest_consent_chain(&cluster_consents, edit, record),
                 DangerKey::Effect(_) | DangerKey::Abandoned => {
-                    let found = own.iter().find(|consent| consent.terms.contains(term));
+                    let found = cluster_consents
+                        .iter()
+                        .find(|consent| consent.terms.contains(term));
                     found.map(|consent| vec![*consent])
                 }
             });
             danger.allowed = used.collect::<Option<Vec<_>>>().map(|used| {
                 let used = used.into_iter().flatten();
-                let mut reasons = Vec::from_iter(used.filter_map(|own| own.reason.as_deref()));
+                let mut reasons = Vec::from_iter(
+                    used.filter_map(|cluster_consents| cluster_consents.reason.as_deref()),
+                );
                 reasons.dedup();
                 Allowed {
                     reason: (!reasons.is_empty()).then(|| reasons.join("; ")),
@@ -197,8 +210,8 @@ impl Consents {
     }
 
     /// The files whose changes the description has undone.
-    pub(crate) fn obsolete(&self, compiled: &Compiled) -> Vec<Utf8PathBuf> {
-        let consents = self.of(compiled.known_as());
+    pub(crate) fn obsolete_files(&self, compiled: &Compiled) -> Vec<Utf8PathBuf> {
+        let consents = self.for_cluster(compiled.deployed_name());
         let obsolete = consents.filter(|(_, consent)| consent.is_obsolete(compiled));
         obsolete.map(|(path, _)| path.clone()).collect()
     }
@@ -247,7 +260,11 @@ impl Consents {
 }
 
 /// The fewest consents that lead from the old value to the new one, with only harmless edits between them.
-fn chain<'c>(all: &[&'c Consent], wanted: &Edit, record: &Record) -> Option<Vec<&'c Consent>> {
+fn shortest_consent_chain<'c>(
+    all: &[&'c Consent],
+    wanted: &Edit,
+    record: &Record,
+) -> Option<Vec<&'c Consent>> {
     let mut unused = Vec::new();
     for &consent in all {
         for term in &consent.terms {

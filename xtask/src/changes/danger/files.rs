@@ -10,12 +10,12 @@ use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::k3s::K3s;
 
 use super::{Danger, DangerKey, Obstacle};
-use crate::changes::cause::{components, owners};
+use crate::changes::cause::{components, owning_components};
 use crate::changes::effect::{ProjectFiles, Severity};
 use crate::changes::key_costs::costs;
 use crate::changes::objects::Objects;
 use crate::changes::resized::PreviousSettings;
-use crate::changes::{Compose, by_place, compose_at, lines_at, relocated};
+use crate::changes::{Compose, by_place, compose_at, relocated, steps_at};
 use crate::repo::sync::FileDiff;
 
 /// The effect of the changed files on the data of a cluster.
@@ -38,7 +38,7 @@ impl Effects {
         let components = compiled.map(components);
         for (place, diffs) in by_place(compose, diffs.iter().copied()) {
             // A file that cannot be read was edited by hand; writing it again repairs it.
-            let lines = lines_at(&place, compose, &diffs, earlier).unwrap_or_default();
+            let lines = steps_at(&place, compose, &diffs, earlier).unwrap_or_default();
             let lines = lines
                 .into_iter()
                 .filter(|line| line.severity == Severity::Danger);
@@ -54,7 +54,8 @@ impl Effects {
             let none = ProjectFiles::default();
             if let Some(components) = &components {
                 let dangerous = diffs.iter().filter(|diff| is_dangerous(diff));
-                let owners = dangerous.flat_map(|diff| owners(components, diff, &none, &none));
+                let owners =
+                    dangerous.flat_map(|diff| owning_components(components, diff, &none, &none));
                 found.components.extend(owners);
             }
         }
@@ -76,7 +77,7 @@ fn is_dangerous(diff: &FileDiff) -> bool {
 }
 
 /// The danger of one step, which reads `WHAT: WHY` or `MEMBERS (CAUSES): WHY`. `place` is a folder such as `shop/hosts/node-1`.
-pub(crate) fn of_step(compiled: &Compiled, place: &str, step: &str) -> Danger {
+pub(crate) fn step_danger(compiled: &Compiled, place: &str, step: &str) -> Danger {
     let inside = place.split_once('/').map_or(place, |(_, inside)| inside);
     let (target, host) = inside.split_once('/').unwrap_or((inside, ""));
     let (what, why) = step.split_once(": ").unwrap_or((step, ""));
@@ -107,7 +108,7 @@ pub(crate) fn of_step(compiled: &Compiled, place: &str, step: &str) -> Danger {
     } else {
         (
             step,
-            volume.and_then(|volume| unsafe_move(compiled, host, volume)),
+            volume.and_then(|volume| unsafe_move_reason(compiled, host, volume)),
         )
     };
     let advice = "on K3S, `rollout` does not delete the StatefulSet of a removed store, but prints the command";
@@ -124,7 +125,7 @@ pub(crate) fn of_step(compiled: &Compiled, place: &str, step: &str) -> Danger {
 }
 
 /// Why the owner of a volume cannot leave a host that stays in the cluster. A move that a rollout can make is no danger at all.
-fn unsafe_move(compiled: &Compiled, host: &str, volume: &str) -> Option<Obstacle> {
+fn unsafe_move_reason(compiled: &Compiled, host: &str, volume: &str) -> Option<Obstacle> {
     let plan = compiled.plans.get(Hosts.name())?;
     plan.members()
         .find(|(_, member)| member.host.as_str() == host)?;

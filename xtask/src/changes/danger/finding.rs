@@ -8,7 +8,7 @@ use lurus_spec::report::{Diagnostic, Origin};
 use lurus_spec::settings::{Change, Subject};
 
 use super::files::Effects;
-use super::{Danger, Obstacle, allow, is_danger};
+use super::{Danger, Obstacle, allow_command, is_danger};
 use crate::changes::renamed::Renamed;
 
 /// The maximum number of steps that are listed for a cluster; `diff` lists all of them.
@@ -17,40 +17,40 @@ const MAX_STEPS: usize = 8;
 const MAX_SIMILAR_STEPS: usize = 3;
 
 /// The finding for a cluster that is no longer described.
-pub(super) fn removed(cluster: &str, found: &Effects) -> Diagnostic {
+pub(super) fn removed_cluster_finding(cluster: &str, found: &Effects) -> Diagnostic {
     let title = format!("cluster {cluster} is no longer described; its data would be left behind");
     found.add_steps(Diagnostic::error(None, title), MAX_SIMILAR_STEPS, "").help(format!(
         "add it to `clusters()` again; or, if it never ran or is no longer needed, run `{}`: this deletes its files, but running containers keep running until you stop them",
-        allow([cluster])
+        allow_command([cluster])
     ))
 }
 
 /// The finding for a renamed cluster that would not find its data under the new name.
-pub(super) fn started_empty(
+pub(super) fn empty_start_finding(
     renamed: &Renamed,
     found: &Effects,
     named: Option<&Origin>,
 ) -> Diagnostic {
-    let (from, to, known_as) = (&renamed.from, &renamed.to, &renamed.known_as);
+    let (from, to, deployed_name) = (&renamed.from, &renamed.to, &renamed.deployed_name);
     let title = format!("cluster {from} is now called {to} and would start without its data");
     let mut finding = Diagnostic::error(None, title);
     if let Some(named) = named {
         finding = finding.primary(named.clone(), format!("previously {from}"));
     }
     found.add_steps(finding, MAX_SIMILAR_STEPS, "").help(format!(
-        "to keep its data, keep the name that its machines use: `Cluster::new(\"{to}\", …).formerly(\"{known_as}\")`; or, if {to} is a different cluster and {from} is no longer needed, run `{}`",
-        allow([from.as_str()])
+        "to keep its data, keep the name that its machines use: `Cluster::new(\"{to}\", …).formerly(\"{deployed_name}\")`; or, if {to} is a different cluster and {from} is no longer needed, run `{}`",
+        allow_command([from.as_str()])
     ))
 }
 
 /// The finding for a default that changes under a running cluster; `None` for any other change.
-pub(super) fn changed_default(cluster: &str, change: &Change) -> Option<Diagnostic> {
+pub(super) fn changed_default_finding(cluster: &str, change: &Change) -> Option<Diagnostic> {
     let ChangedDefault {
         option,
         since,
         before,
         after,
-        keep,
+        keep_call,
         effect,
         ..
     } = change.changed_default.as_ref()?;
@@ -62,8 +62,8 @@ pub(super) fn changed_default(cluster: &str, change: &Change) -> Option<Diagnost
     let label = format!("`{option}` is not set, so it goes from {before} to {after}");
     let finding = Diagnostic::error(None, title).primary(change.origin.clone()?, label);
     Some(finding.note(*effect).help(format!(
-        "to keep the old value, write `{keep}`; to take the new one, run `{}`",
-        allow([cluster])
+        "to keep the old value, write `{keep_call}`; to take the new one, run `{}`",
+        allow_command([cluster])
     )))
 }
 
@@ -91,7 +91,7 @@ pub(super) fn causes<'c>(found: &Effects, changes: &'c [Change]) -> Vec<&'c Chan
 }
 
 /// The finding for a cluster that stays.
-pub(super) fn endangered(
+pub(super) fn endangered_data_finding(
     cluster: &str,
     found: &Effects,
     causes: &[&Change],
@@ -111,11 +111,11 @@ pub(super) fn endangered(
     }
     let finding = found.add_steps(finding, MAX_STEPS, &format!(" {cluster}"));
     // One target's obstacle must not read as the whole cluster's.
-    let on_targets = |is_meant: &dyn Fn(&Obstacle) -> bool| {
-        let meant = dangers
+    let on_targets = |is_selected: &dyn Fn(&Obstacle) -> bool| {
+        let matching = dangers
             .iter()
-            .filter(|own| own.obstacle.as_ref().is_some_and(is_meant));
-        let targets: Option<BTreeSet<&str>> = meant.map(Danger::target).collect();
+            .filter(|own| own.obstacle.as_ref().is_some_and(is_selected));
+        let targets: Option<BTreeSet<&str>> = matching.map(Danger::target).collect();
         targets.map(|targets| Vec::from_iter(targets).join(" or "))
     };
     let notes = obstacles
@@ -132,8 +132,8 @@ pub(super) fn endangered(
     };
     finding.help(format!(
         "{}; or, if {condition}, run `{}`",
-        undo(causes),
-        allow([cluster])
+        undo_advice(causes),
+        allow_command([cluster])
     ))
 }
 
@@ -151,8 +151,8 @@ fn moves_data(change: &Change) -> bool {
 }
 
 /// What to do in place of these changes.
-fn undo(causes: &[&Change]) -> String {
-    if let Some(hosts) = causes.iter().find_map(|change| in_order(change)) {
+fn undo_advice(causes: &[&Change]) -> String {
+    if let Some(hosts) = causes.iter().find_map(|change| stable_host_order(change)) {
         return format!(
             "members are numbered in the order of their hosts, so add hosts at the end, and give the place of one that leaves to a new one or to the last, as in `{hosts}`"
         );
@@ -174,7 +174,7 @@ fn undo(causes: &[&Change]) -> String {
 }
 
 /// The hosts of a component in an order that leaves each member where its data is; `None` if they are in such an order.
-fn in_order(change: &Change) -> Option<String> {
+fn stable_host_order(change: &Change) -> Option<String> {
     let lists = change.before.as_ref().zip(change.after.as_ref());
     let (before, after) = lists.filter(|_| change.option == "on")?;
     reordered_hosts(before, after)

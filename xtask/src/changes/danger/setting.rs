@@ -7,7 +7,7 @@ use lurus_spec::plan::{Plan, Workload};
 use lurus_spec::product::rules::dangers::manual_steps;
 use lurus_spec::settings::hypothetical::hypothetical_changes;
 use lurus_spec::settings::images::is_unreadable;
-use lurus_spec::settings::resized::recorded;
+use lurus_spec::settings::resized::recorded_values;
 use lurus_spec::settings::{Change, Record, Subject};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::k3s::K3s;
@@ -15,7 +15,7 @@ use lurus_spec::targets::k3s::K3s;
 use super::{Danger, DangerKey, Edit, Kind, Obstacle};
 
 /// The dangers among these changes.
-pub(crate) fn of_settings(compiled: &Compiled, changes: &[Change]) -> Vec<Danger> {
+pub(crate) fn setting_dangers(compiled: &Compiled, changes: &[Change]) -> Vec<Danger> {
     let dangers = changes.iter().filter(|change| is_danger(change));
     let dangers = dangers.map(|change| {
         let edit = Edit::of(change);
@@ -40,7 +40,7 @@ pub(crate) fn of_settings(compiled: &Compiled, changes: &[Change]) -> Vec<Danger
 }
 
 /// The dangers of the described image to the data of a group that runs another one.
-pub(crate) fn of_image(
+pub(crate) fn image_dangers(
     compiled: &Compiled,
     plan: &Plan,
     group: &Workload,
@@ -64,7 +64,7 @@ pub(crate) fn of_image(
             ));
         }
     }
-    of_settings(compiled, &changes)
+    setting_dangers(compiled, &changes)
 }
 
 /// A pushed image keeps only this part of its repository.
@@ -82,14 +82,14 @@ fn obstacle(record: &Record, edit: &Edit) -> Option<Obstacle> {
     if let Subject::Image(name) = subject {
         let upgrade = record.forbidden_upgrade(name, before, after)?;
         let forwards = Upgrade {
-            step: VersionStep::NeverBack,
+            max_step: VersionStep::NoDowngrade,
             ..*upgrade
         };
         // Stores have ways to take back a supported upgrade, and only the operator knows whether one was followed.
-        let is_way_back = forwards.refuses(before, after)
+        let is_rollback = forwards.refuses(before, after)
             && record.forbidden_upgrade(name, after, before).is_none()
             && !K3s.upgrades().contains(upgrade);
-        return Some(match is_way_back {
+        return Some(match is_rollback {
             true => Obstacle::Manual(upgrade.instead.to_owned()),
             false => Obstacle::Impossible(upgrade.instead.to_owned()),
         });
@@ -98,7 +98,7 @@ fn obstacle(record: &Record, edit: &Edit) -> Option<Obstacle> {
         "" => {
             "give the new component another name, or remove the containers and volumes of the old one"
         }
-        option => manual_steps(recorded(record, subject, "").first()?, option)?,
+        option => manual_steps(recorded_values(record, subject, "").first()?, option)?,
     };
     Some(Obstacle::Manual(steps.to_owned()))
 }

@@ -56,22 +56,22 @@ impl Edit {
 
     /// Whether hosts that have the old value would lose nothing with the described one.
     pub(super) fn is_obsolete(&self, record: &Record) -> bool {
-        let current = self.current(record);
+        let current = self.current_value(record);
         current != self.after && self.is_harmless(record, &self.before, current)
     }
 
     /// Whether the old value is described again.
     pub(super) fn is_reverted(&self, record: &Record) -> bool {
-        let values = [self.before.as_str(), self.current(record)];
+        let values = [self.before.as_str(), self.current_value(record)];
         values[1] != self.after
             && hypothetical_changes(record, &self.subject, &self.option, values).is_empty()
     }
 
     /// The described value; of several, the one that this edit is about.
-    fn current<'r>(&self, record: &'r Record) -> &'r str {
+    fn current_value<'r>(&self, record: &'r Record) -> &'r str {
         let values = current_values(record, &self.subject, &self.option);
-        let like = |other: &str| values.iter().find(|value| name(value) == name(other));
-        let found = like(&self.before).or_else(|| like(&self.after));
+        let find_same_name = |other: &str| values.iter().find(|value| name(value) == name(other));
+        let found = find_same_name(&self.before).or_else(|| find_same_name(&self.after));
         found.or(values.first()).copied().unwrap_or_default()
     }
 }

@@ -20,11 +20,12 @@ pub(super) const MARK: &str = "never-deployed";
 
 /// Whether a cluster cannot have run on servers. If that is not certain, it may have.
 pub(crate) fn is_undeployed(workspace: &Workspace, cluster: &str) -> bool {
-    marked(workspace).contains(cluster) || is_only_local(&workspace.generated.join(cluster))
+    marked_clusters(workspace).contains(cluster)
+        || is_only_local(&workspace.generated.join(cluster))
 }
 
 /// The clusters whose marks still hold.
-pub(super) fn marked(workspace: &Workspace) -> BTreeSet<String> {
+pub(super) fn marked_clusters(workspace: &Workspace) -> BTreeSet<String> {
     let holds = |cluster: &String| {
         !has_secrets(workspace, cluster) && !was_removed(&workspace.generated, cluster, "--all")
     };
@@ -58,7 +59,7 @@ fn mark(generated: &Utf8Path, cluster: &str) -> Utf8PathBuf {
 
 fn has_secrets(workspace: &Workspace, cluster: &str) -> bool {
     let store = workspace.generated.join(cluster).join(Hosts.secrets_file());
-    store.exists() || workspace.secrets().join(cluster).exists()
+    store.exists() || workspace.secrets_dir().join(cluster).exists()
 }
 
 /// Whether one of these commits has deleted the mark, which a revert may have brought back.
@@ -72,7 +73,7 @@ pub(super) fn was_removed(generated: &Utf8Path, cluster: &str, commits: &str) ->
         "--diff-filter=D",
         "--format=%h",
     ];
-    let answers = Git(root).ask(&[&deletions[..], &[commits, "--", &path]].concat());
+    let answers = Git(root).try_run(&[&deletions[..], &[commits, "--", &path]].concat());
     matches!(answers, Ok(Ok(said)) if !said.is_empty())
 }
 

@@ -1,12 +1,14 @@
 //! Splits a unified diff into runs of changed lines, and finds the section that each is in.
 
-use lurus_spec::product::common::secrets::redaction::{line_without_secrets, secret_after};
+use lurus_spec::product::common::secrets::redaction::{
+    line_without_secrets, redact_following_value,
+};
 use serde::Serialize;
 use similar::TextDiff;
 
 /// How many enclosing lines name a section, and how many characters of each.
-const DEPTH: usize = 3;
-const WIDTH: usize = 60;
+const SECTION_DEPTH: usize = 3;
+const SECTION_WIDTH: usize = 60;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize)]
 pub(super) struct Hunk {
@@ -27,11 +29,11 @@ impl Hunk {
     }
 }
 
-pub(super) fn between(before: &str, after: &str) -> Vec<Hunk> {
+pub(super) fn hunks_between(before: &str, after: &str) -> Vec<Hunk> {
     let unified = TextDiff::from_lines(before, after)
         .unified_diff()
         .to_string();
-    runs(&unified, after)
+    changed_runs(&unified, after)
 }
 
 /// The lines after the header. Like the diff, this takes a lone carriage return for the end of a line.
@@ -44,7 +46,7 @@ fn body(unified: &str) -> impl Iterator<Item = String> {
     let (mut old, mut new) = ("", "");
     lines.map(move |line| {
         let (sign, text) = line.split_at(1);
-        let hidden = secret_after(if sign == "-" { old } else { new }, text);
+        let hidden = redact_following_value(if sign == "-" { old } else { new }, text);
         match sign {
             "-" => old = text,
             "+" => new = text,
@@ -56,7 +58,7 @@ fn body(unified: &str) -> impl Iterator<Item = String> {
 
 /// The whole diff as one hunk, with its unchanged lines.
 pub(super) fn full_hunk(unified: &str, after: &str) -> Hunk {
-    let first = runs(unified, after).into_iter().next();
+    let first = changed_runs(unified, after).into_iter().next();
     Hunk {
         within: first.unwrap_or_default().within,
         lines: body(unified).skip(1).collect(),
@@ -64,7 +66,7 @@ pub(super) fn full_hunk(unified: &str, after: &str) -> Hunk {
 }
 
 /// A hunk for each run of changed lines. `after` is the new text.
-pub(super) fn runs(unified: &str, after: &str) -> Vec<Hunk> {
+pub(super) fn changed_runs(unified: &str, after: &str) -> Vec<Hunk> {
     let mut hunks: Vec<Hunk> = Vec::new();
     let mut outline = Outline::default();
     let mut unread = after.lines();
@@ -79,7 +81,7 @@ pub(super) fn runs(unified: &str, after: &str) -> Vec<Hunk> {
             }
             read = above;
             hunks.push(Hunk {
-                within: outline.around(&line[1..]),
+                within: outline.enclosing_lines(&line[1..]),
                 lines: Vec::new(),
             });
         }
@@ -130,16 +132,16 @@ impl<'t> Outline<'t> {
         self.0.push((depth, text));
     }
 
-    fn around(&self, line: &str) -> String {
+    fn enclosing_lines(&self, line: &str) -> String {
         let depth = line.len() - line.trim_ascii_start().len();
         let open = self.0.iter().filter(|(open, _)| *open < depth);
         let names = open.map(|(_, text)| text.trim_end_matches([' ', '{', '[', ',']));
         let names = names.map(|name| {
             let name = line_without_secrets(name);
-            name[..name.floor_char_boundary(WIDTH)].to_owned()
+            name[..name.floor_char_boundary(SECTION_WIDTH)].to_owned()
         });
         let names = Vec::from_iter(names.filter(|name| !name.is_empty()));
-        names[names.len().saturating_sub(DEPTH)..].join(" › ")
+        names[names.len().saturating_sub(SECTION_DEPTH)..].join(" › ")
     }
 }
 
@@ -156,7 +158,7 @@ mod tests {
             ("- \"--queue\"\n- ", false),
         ] {
             let [old, new] = ["1", "2"].map(|end| format!("{start}q8Zr4LmX2vTk9PwB{end}\n"));
-            let lines = super::between(&old, &new).remove(0).lines;
+            let lines = super::hunks_between(&old, &new).remove(0).lines;
             let shown = lines.iter().filter(|line| line.contains("q8Zr4")).count();
             assert_eq!(shown, if is_hidden { 0 } else { 2 }, "{lines:?}");
         }

@@ -13,7 +13,7 @@ use super::recipient::Recipient;
 use super::renumbered::mask_numbers;
 use crate::changes::Report;
 use crate::changes::cause::{Components, components};
-use crate::changes::effect::{DIGEST, is_rule_test};
+use crate::changes::effect::{DIGEST_LABEL_SUFFIX, is_rule_test};
 use crate::repo::sync::{Comparison, FileDiff};
 
 /// The targets, from the one that is most likely production.
@@ -41,7 +41,7 @@ pub(super) fn sources<'a>(
         };
         let folder = format!("{}/{name}/", compiled.name);
         let is_first = all.is_empty();
-        let copies = copies(compiled, comparison, &folder);
+        let copies = per_member_copies(compiled, comparison, &folder);
         for diff in &comparison.diffs {
             let Some(path) = diff.path.as_str().strip_prefix(&folder) else {
                 continue;
@@ -67,7 +67,11 @@ pub(super) fn sources<'a>(
 }
 
 /// The files that only come or go with a member: another member of its group has the same text before and after.
-fn copies<'a>(compiled: &Compiled, comparison: &'a Comparison, folder: &str) -> BTreeSet<&'a str> {
+fn per_member_copies<'a>(
+    compiled: &Compiled,
+    comparison: &'a Comparison,
+    folder: &str,
+) -> BTreeSet<&'a str> {
     let role = |path: &str| {
         let (member, file) = path
             .strip_prefix(folder)?
@@ -88,7 +92,7 @@ fn copies<'a>(compiled: &Compiled, comparison: &'a Comparison, folder: &str) -> 
         if let Some(role) = role(path.as_str()).filter(|role| roles.contains(role)) {
             old.extend(
                 comparison
-                    .before(path.as_str())
+                    .old_text(path.as_str())
                     .map(|text| (role.clone(), text.to_string())),
             );
             new.insert((role, file.text.clone()));
@@ -134,7 +138,10 @@ impl<'a> Target<'a, '_> {
         let class = self.class(path, member, diff);
         let place = diff.path.as_str().strip_suffix(path).unwrap_or_default();
         // Its settings say more about a new or a removed host than its hundreds of files do.
-        let is_new = self.report.fresh.contains(place.trim_end_matches('/'));
+        let is_new = self
+            .report
+            .undeployed_places
+            .contains(place.trim_end_matches('/'));
         let is_gone = host.is_some_and(|host| self.plan.inventory.find_host(host).is_none());
         let is_copy = path.starts_with("connections/")
             || path == "clients.json"
@@ -172,9 +179,9 @@ impl<'a> Target<'a, '_> {
             (Class::Own, _) => vec![hunk::full_hunk(&diff.unified, after.unwrap_or_default())],
             // The texts of a group are two manifests, and its unified diff numbers their lines apart.
             (Class::Configuration, Some(after)) if self.name == "k3s" => {
-                hunk::between(before.unwrap_or_default(), after)
+                hunk::hunks_between(before.unwrap_or_default(), after)
             }
-            (Class::Configuration, Some(after)) => hunk::runs(&diff.unified, after),
+            (Class::Configuration, Some(after)) => hunk::changed_runs(&diff.unified, after),
             (Class::Configuration | Class::Program, _) => Vec::new(),
         };
         vec![source(member, action(before, after), hunks)]
@@ -185,12 +192,14 @@ impl<'a> Target<'a, '_> {
             Some(host) => host
                 .addresses
                 .iter()
-                .map(|own| own.ip.to_string())
+                .map(|matching_members| matching_members.ip.to_string())
                 .collect(),
             None => {
                 let members = self.plan.members();
-                let own = members.filter(|(_, one)| Some(one.name.as_str()) == member);
-                own.map(|(_, one)| one.address.to_string()).collect()
+                let matching_members = members.filter(|(_, one)| Some(one.name.as_str()) == member);
+                matching_members
+                    .map(|(_, one)| one.address.to_string())
+                    .collect()
             }
         };
         Recipient {
@@ -258,7 +267,7 @@ fn changed_services<'t>(
                 .iter()
                 .find(|(other, _)| other.map(group) == name.map(group));
             let base = old.or(peer.map(|(_, text)| text.as_str()));
-            let hunks = new.map(|new| hunk::between(base.unwrap_or_default(), new));
+            let hunks = new.map(|new| hunk::hunks_between(base.unwrap_or_default(), new));
             changed.push((name, action(old, new), hunks.unwrap_or_default()));
         }
     }
@@ -275,7 +284,7 @@ fn services(text: &str) -> BTreeMap<Option<&str>, String> {
             && let Some(inner) = line.strip_prefix("    ")
         {
             let key = inner.split_once(':').map(|(key, _)| key);
-            if !key.is_some_and(|key| key.ends_with(DIGEST)) {
+            if !key.is_some_and(|key| key.ends_with(DIGEST_LABEL_SUFFIX)) {
                 part.push_str(inner);
             }
             continue;

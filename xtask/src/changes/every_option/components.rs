@@ -81,14 +81,14 @@ pub(super) fn bucket(name: &str) -> Bucket {
 }
 
 /// A cluster with a component and with those that it needs.
-pub(super) fn around(component: impl Component) -> Cluster {
+pub(super) fn cluster_with(component: impl Component) -> Cluster {
     let mut cluster = empty(inventory()).disposable().book(Language::English);
-    cluster.components = needed_by(component.kind());
+    cluster.components = dependencies_of(component.kind());
     cluster.components.push(Box::new(component));
     cluster
 }
 
-fn needed_by(kind: &str) -> Vec<Box<dyn Component>> {
+fn dependencies_of(kind: &str) -> Vec<Box<dyn Component>> {
     match kind {
         "backups" => vec![Box::new(cache())],
         "caddy" | "nginx" => vec![Box::new(web())],
@@ -101,7 +101,7 @@ fn needed_by(kind: &str) -> Vec<Box<dyn Component>> {
 }
 
 fn with_texts<C: Component + Described>(all: &mut Vec<Case>, new: fn() -> C) -> Cases<'_, C> {
-    let mut of = Cases::<C>::new(all, C::TYPE, new, |it: C| around(it));
+    let mut of = Cases::<C>::new(all, C::TYPE, new, |it: C| cluster_with(it));
     for (option, set) in C::TEXTS {
         let is_accepted = |text: &str| set(new(), text).refused().is_empty();
         if let Some(texts) = TEXTS.iter().find(|texts| texts.split('|').all(is_accepted)) {

@@ -10,7 +10,7 @@ use super::case::{BOOLEANS, Case, Text};
 use super::{calls, cases, number, rank};
 
 /// The setters whose last call wins, beside those that take a quantity: nobody expects two of these to add up.
-const PLAIN: &str = "on network stack image may_be_lost \
+const LAST_CALL_WINS: &str = "on network stack image may_be_lost \
     Backups::passphrase_stored \
     Cluster::prefix Cluster::storage_class Cluster::secret_from \
     Consul::datacenter \
@@ -31,13 +31,13 @@ fn is_plain(case: &Case) -> bool {
             || BOOLEANS.split('|').any(|word| word == *value)
     };
     case.values.iter().all(is_quantity)
-        || PLAIN
+        || LAST_CALL_WINS
             .split(' ')
             .any(|name| name == case.name || name == setter)
 }
 
 /// The cases of setters that have two values.
-fn repeatable() -> Vec<Case> {
+fn repeatable_cases() -> Vec<Case> {
     let (mut all, calls) = (cases(), calls());
     all.retain(|case| calls.get(&case.name) == Some(&true) && case.values.len() > 1);
     all
@@ -63,7 +63,7 @@ fn is_refused(cluster: &Cluster) -> bool {
 #[test]
 fn a_second_call_is_recorded_or_refused() {
     let mut undecided = BTreeSet::new();
-    for case in repeatable() {
+    for case in repeatable_cases() {
         let is_refused = is_refused(&(case.describe)(&case.values[..2]));
         let record = |cluster: &Cluster| Some(Record::of(cluster).to_string());
         if !is_refused && !is_plain(&case) && drops_one(&case, record) {
@@ -89,7 +89,7 @@ fn a_second_call_of_a_sample_reaches_the_files() {
         });
         Some(Vec::from_iter(files.map(|(path, file)| (path, file.text))))
     };
-    let mut all = repeatable();
+    let mut all = repeatable_cases();
     all.retain(|case| !is_plain(case));
     all.sort_by_cached_key(|case| rank(&case.name));
     all.truncate(number("EDIT_SAMPLE", 8));

@@ -5,7 +5,9 @@ use lurus_spec::prelude::*;
 use serde_json::json;
 
 use super::case::*;
-use super::components::{ONE, around, backups, bucket, edge, grafana, pg, prometheus, site, web};
+use super::components::{
+    ONE, backups, bucket, cluster_with, edge, grafana, pg, prometheus, site, web,
+};
 use super::inventory::NODES;
 
 pub(super) fn add(all: &mut Vec<Case>) {
@@ -21,7 +23,7 @@ fn receivers(all: &mut Vec<Case>) {
     const MAILS: Text = "alpha@example.com|beta@example.com";
     let new = || Receiver::email("team", MAIL, MAIL, "example.com", 587);
     let mut of = Cases::<Receiver>::new(all, "Receiver", new, |it| {
-        around(Alertmanager::new("alerts").on(ONE).receiver(it))
+        cluster_with(Alertmanager::new("alerts").on(ONE).receiver(it))
     });
     calls! { of, v; NAMES => login(v), "critical" => from(Severity::Critical), }
     calls! { of, v, Receiver;
@@ -50,7 +52,9 @@ fn receivers(all: &mut Vec<Case>) {
 
 fn sites(all: &mut Vec<Case>) {
     let new = || site("shop.example.com");
-    let mut of = Cases::<VirtualHost>::new(all, "VirtualHost", new, |it| around(edge().serves(it)));
+    let mut of = Cases::<VirtualHost>::new(all, "VirtualHost", new, |it| {
+        cluster_with(edge().serves(it))
+    });
     flags! { of; below }
     calls! { of, v, VirtualHost; DOMAINS => new(v), }
     calls! { of, v;
@@ -67,7 +71,7 @@ fn sites(all: &mut Vec<Case>) {
 
     let new = || Route::new("/api", web().reference().http());
     let mut of = Cases::<Route>::new(all, "Route", new, |it| {
-        around(edge().serves(site("shop.example.com").with(it)))
+        cluster_with(edge().serves(site("shop.example.com").with(it)))
     });
     flags! { of; streaming unbuffered sticky assets public }
     calls! { of, v; TIMES => timeout(v), NAMES => basic_auth(v), DIRECTIVES => directive(v), }
@@ -78,8 +82,9 @@ fn sites(all: &mut Vec<Case>) {
     }
 
     let new = || Certificate::new("other").covers("example.org");
-    let mut of =
-        Cases::<Certificate>::new(all, "Certificate", new, |it| around(edge().certificate(it)));
+    let mut of = Cases::<Certificate>::new(all, "Certificate", new, |it| {
+        cluster_with(edge().certificate(it))
+    });
     calls! { of, v, Certificate; NAMES => new(v), }
     calls! { of, v; DOMAINS => covers(v), }
 
@@ -87,7 +92,7 @@ fn sites(all: &mut Vec<Case>) {
         all,
         "Check",
         || Check::http("/"),
-        |it| around(web().readiness(it)),
+        |it| cluster_with(web().readiness(it)),
     );
     calls! { of, v, Check; PATHS => http(v), "a connection" => tcp(), }
     calls! { of, v; NAMES => at(v), }
@@ -95,7 +100,9 @@ fn sites(all: &mut Vec<Case>) {
 
 fn databases(all: &mut Vec<Case>) {
     let new = || SqlDatabase::new("shop");
-    let mut of = Cases::<SqlDatabase>::new(all, "SqlDatabase", new, |it| around(pg().database(it)));
+    let mut of = Cases::<SqlDatabase>::new(all, "SqlDatabase", new, |it| {
+        cluster_with(pg().database(it))
+    });
     calls! { of, v, SqlDatabase; NAMES => new(v), }
     calls! { of, v;
         NAMES => owner(v),
@@ -110,7 +117,7 @@ fn databases(all: &mut Vec<Case>) {
 
     let new = || SqlUser::new("anna");
     let mut of = Cases::<SqlUser>::new(all, "SqlUser", new, |it| {
-        around(
+        cluster_with(
             pg().database("alpha")
                 .database("beta")
                 .database("gamma")
@@ -134,7 +141,7 @@ fn databases(all: &mut Vec<Case>) {
 fn stores(all: &mut Vec<Case>) {
     let new = || Stream::new("ORDERS");
     let mut of = Cases::<Stream>::new(all, "Stream", new, |it| {
-        around(Nats::new("nats").on(NODES).stream(it))
+        cluster_with(Nats::new("nats").on(NODES).stream(it))
     });
     plain! { of, NUMBERS; replicas }
     calls! { of, v, Stream; VARIABLES => new(v), }
@@ -150,7 +157,7 @@ fn stores(all: &mut Vec<Case>) {
 
     let new = || KeyValue::new("sessions");
     let mut of = Cases::<KeyValue>::new(all, "KeyValue", new, |it| {
-        around(Nats::new("nats").on(NODES).bucket(it))
+        cluster_with(Nats::new("nats").on(NODES).bucket(it))
     });
     plain! { of, NUMBERS; replicas history }
     flags! { of; per_key_ttl }
@@ -162,7 +169,7 @@ fn stores(all: &mut Vec<Case>) {
         all,
         "Bucket",
         || bucket("shop"),
-        |it| around(backups().s3(it)),
+        |it| cluster_with(backups().s3(it)),
     );
     flags! { of; virtual_hosted }
     calls! { of, v, Bucket; URLS => new(v, "shop"), }
@@ -185,7 +192,7 @@ fn files(all: &mut Vec<Case>) {
     };
     let mut of = Cases::<Json>::new(all, "rules", group, |it| {
         let text = json!({"groups": [it]}).to_string();
-        around(prometheus().rule_files([RuleFile::new("spec/rules/team.yml", text)]))
+        cluster_with(prometheus().rule_files([RuleFile::new("spec/rules/team.yml", text)]))
     });
     of.add("name", NAMES, |it, v| with(it, "", "name", v));
     of.add("interval", TIMES, |it, v| with(it, "", "interval", v));
@@ -221,7 +228,7 @@ fn files(all: &mut Vec<Case>) {
         json!({"uid": "shop", "title": "Shop", "panels": [panel]})
     };
     let mut of = Cases::<Json>::new(all, "dashboard", dashboard, |it| {
-        around(grafana().dashboard("shop", &it.to_string()))
+        cluster_with(grafana().dashboard("shop", &it.to_string()))
     });
     of.add("title", NAMES, |it, v| with(it, "/panels/0", "title", v));
     of.add("expr", QUERIES, |it, v| {

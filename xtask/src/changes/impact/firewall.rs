@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use lurus_spec::targets::AllowedCallers;
 
 fn destination<'t>(rule: &AllowedCallers<'t>) -> [&'t str; 3] {
-    [rule.over, rule.to, rule.port]
+    [rule.interfaces, rule.to, rule.port]
 }
 
 /// Whether one rule lets in all callers of the other.
@@ -18,8 +18,8 @@ fn covers(one: &AllowedCallers<'_>, other: &AllowedCallers<'_>) -> bool {
 }
 
 /// Whether one filter refuses callers that the other one lets in.
-pub(super) fn refuses(filter: &str, other: &str) -> bool {
-    let (own, others) = (AllowedCallers::read(filter), AllowedCallers::read(other));
+pub(super) fn refuses_more_callers(filter: &str, other: &str) -> bool {
+    let (own, others) = (AllowedCallers::parse(filter), AllowedCallers::parse(other));
     // A large cluster has thousands of callers, and few of them change.
     let key = |rule| (destination(rule), rule.from);
     let same: BTreeSet<_> = own.iter().map(key).collect();
@@ -28,8 +28,8 @@ pub(super) fn refuses(filter: &str, other: &str) -> bool {
 }
 
 /// The groups that listen on other ports than before, each with a new port.
-pub(super) fn moved(before: &str, after: &str) -> BTreeSet<(String, String)> {
-    let (old, new) = (AllowedCallers::read(before), AllowedCallers::read(after));
+pub(super) fn moved_listeners(before: &str, after: &str) -> BTreeSet<(String, String)> {
+    let (old, new) = (AllowedCallers::parse(before), AllowedCallers::parse(after));
     let [had, has] = [&old, &new].map(|rules| BTreeSet::from_iter(rules.iter().map(destination)));
     let removed = old.iter().filter(|rule| !has.contains(&destination(rule)));
     let removed: BTreeSet<&str> = removed.map(|rule| rule.group).collect();
@@ -52,11 +52,14 @@ mod tests {
 ";
 
     #[track_caller]
-    fn check(change: (&str, &str), shuts_out: bool, lets_in: bool) {
+    fn check(change: (&str, &str), rejects: bool, admits: bool) {
         let after = BEFORE.replace(change.0, change.1);
         assert_ne!(after, BEFORE);
-        let found = (refuses(&after, BEFORE), refuses(BEFORE, &after));
-        assert_eq!(found, (shuts_out, lets_in), "{after}");
+        let found = (
+            refuses_more_callers(&after, BEFORE),
+            refuses_more_callers(BEFORE, &after),
+        );
+        assert_eq!(found, (rejects, admits), "{after}");
     }
 
     #[test]
@@ -71,7 +74,7 @@ mod tests {
 
     #[test]
     fn a_group_that_only_opens_a_port_has_not_moved() {
-        let moved = |old, new| moved(BEFORE, &BEFORE.replace(old, new));
+        let moved = |old, new| moved_listeners(BEFORE, &BEFORE.replace(old, new));
         let expected = ("store".to_owned(), "5440".to_owned());
         assert_eq!(moved("5432", "5440"), BTreeSet::from([expected]));
         assert!(moved("{ 80 }", "{ 80, 443 }").is_empty());

@@ -11,7 +11,7 @@ use lurus_spec::file_tree::TreePath;
 use lurus_spec::literal::Name;
 use lurus_spec::model::Encryption;
 use lurus_spec::plan::{Cost, Kind, Plan, Platform as _};
-use lurus_spec::settings::{Change, ENCRYPTION, NAME, Record, Subject};
+use lurus_spec::settings::{Change, ENCRYPTION_OPTION, NAME, Record, Subject};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::local::Local;
@@ -19,7 +19,7 @@ use lurus_spec::targets::local::Local;
 use self::host::Host;
 use super::firewall;
 use crate::changes::phases::{Phase, SetUp, Update, UpdateStep, Work};
-use crate::changes::proxies::{proxies_first, stores_behind};
+use crate::changes::proxies::{proxied_stores, reload_proxies_first};
 use crate::changes::relocated::{Relocation, obstacle, relocations};
 use crate::changes::{Compose, automatic_steps};
 use crate::repo::description::Description;
@@ -40,7 +40,7 @@ struct Entry<'p> {
 }
 
 /// Members that do not run as the files of their host say, by host.
-pub(crate) type Stale = BTreeMap<String, BTreeSet<String>>;
+pub(crate) type StaleMembers = BTreeMap<String, BTreeSet<String>>;
 
 /// The order for each cluster that needs steps on its hosts.
 pub(in crate::changes) fn orders(
@@ -56,7 +56,7 @@ pub(in crate::changes) fn orders(
             continue;
         };
         let place = format!("{}/{}", compiled.name, Hosts.name());
-        let hosts = hosts(compiled, plan, compose, comparison);
+        let hosts = host_changes(compiled, plan, compose, comparison);
         let (folder, state) = (Hosts::folder(plan), Hosts::state_folder(plan));
         if hosts.values().any(|host| host.migrates_from_home(&state)) {
             out += &format!(
@@ -64,7 +64,7 @@ pub(in crate::changes) fn orders(
                 compiled.name
             );
         }
-        let before = comparison.before(&format!("{}/{NAME}", compiled.name));
+        let before = comparison.old_text(&format!("{}/{NAME}", compiled.name));
         let before = Record::parse(&before.unwrap_or_default());
         let relocated = relocations(plan, &before, &compiled.record);
         let is_refused = |moved: &Relocation<'_>| moved.workload.membership.only_copy.is_some();
@@ -74,7 +74,7 @@ pub(in crate::changes) fn orders(
         {
             out += &format!(
                 "{HEADING}{place}{HEADING:#} {}",
-                moves(plan, &before, &relocated)
+                move_advice(plan, &before, &relocated)
             );
             continue;
         }
@@ -86,8 +86,8 @@ pub(in crate::changes) fn orders(
             );
             continue;
         }
-        let mut work = work(plan, &hosts, &changes);
-        proxies_first(
+        let mut work = rollout_work(plan, &hosts, &changes);
+        reload_proxies_first(
             plan,
             &compiled.record,
             [&before].into_iter(),
@@ -105,15 +105,21 @@ pub(in crate::changes) fn orders(
             "{HEADING}{place}{HEADING:#} is updated in this order, one host at a time; {how}\n"
         );
         let mut migrations: Vec<_> = plan.migrations().map(|(workload, _)| workload).collect();
-        migrations.retain(|own| {
+        migrations.retain(|component_workloads| {
             steps
                 .iter()
-                .any(|step| step.component == Some(&own.component))
+                .any(|step| step.component == Some(&component_workloads.component))
         });
         for (number, step) in (1..).zip(&steps) {
             let workloads = plan.workloads.iter();
-            let own = workloads.filter(|own| step.component == Some(&own.component));
-            for due in migrations.extract_if(.., |due| own.clone().any(|own| own.awaits(due))) {
+            let component_workloads = workloads.filter(|component_workloads| {
+                step.component == Some(&component_workloads.component)
+            });
+            for due in migrations.extract_if(.., |due| {
+                component_workloads
+                    .clone()
+                    .any(|component_workloads| component_workloads.awaits_migration_of(due))
+            }) {
                 let line = Hosts::manual_migration(plan, due);
                 out += &format!(
                     "{:>13}the migration of {}\n{:>15}{line}\n",
@@ -127,7 +133,7 @@ pub(in crate::changes) fn orders(
                     .map(|line| format!("{:>15}{line}\n", "")),
             );
         }
-        let waits = waits(plan, &hosts, &steps).into_iter();
+        let waits = unreachable_notes(plan, &hosts, &steps).into_iter();
         out.extend(waits.map(|(_, line)| format!("{:>13}{line}\n", "")));
     }
     out
@@ -135,29 +141,29 @@ pub(in crate::changes) fn orders(
 
 /// What a rollout on hosts does to members that run.
 #[derive(Debug, Default)]
-pub(crate) struct Disturbance {
+pub(crate) struct Disruption {
     pub(crate) restarted: BTreeSet<String>,
     /// The components whose clients cannot connect for a while, because their port changes.
     pub(crate) unreachable: Vec<String>,
 }
 
-pub(in crate::changes) fn disturbance(
+pub(in crate::changes) fn disruption(
     compiled: &Compiled,
     plan: &Plan,
     compose: &BTreeMap<TreePath, Compose>,
     comparison: &Comparison,
-) -> Disturbance {
-    let hosts = hosts(compiled, plan, compose, comparison);
-    let work = work(plan, &hosts, &changes(compiled, comparison));
+) -> Disruption {
+    let hosts = host_changes(compiled, plan, compose, comparison);
+    let work = rollout_work(plan, &hosts, &changes(compiled, comparison));
     let members = work.batches.iter().flat_map(UpdateStep::members);
     let mut restarted = BTreeSet::from_iter(members.map(|(_, member)| member.to_owned()));
     let members = plan.members().map(|(_, member)| member);
-    let readdressed = members.filter(|one| work.readdressed.contains(&one.host.to_string()));
+    let readdressed = members.filter(|one| work.readdressed_hosts.contains(&one.host.to_string()));
     restarted.extend(readdressed.map(|member| member.name.to_string()));
     let settings = automatic_steps(comparison, &format!("{}/{}", compiled.name, Hosts.name()));
     let renewed = settings
         .into_iter()
-        .filter(|(_, steps)| steps.iter().any(|steps| steps.renews));
+        .filter(|(_, steps)| steps.iter().any(|steps| steps.needs_restart));
     restarted.extend(renewed.map(|(member, _)| member));
     let projects = || hosts.values().filter_map(|host| host.project);
     let leaving = BTreeSet::from_iter(projects().flat_map(|(before, after)| before.without(after)));
@@ -166,17 +172,17 @@ pub(in crate::changes) fn disturbance(
             restarted.remove(added);
         }
     }
-    let unreachable = waits(plan, &hosts, &entries(plan, &hosts, &work))
+    let unreachable = unreachable_notes(plan, &hosts, &entries(plan, &hosts, &work))
         .into_iter()
         .map(|(component, _)| component.to_string());
-    Disturbance {
+    Disruption {
         restarted,
         unreachable: unreachable.collect(),
     }
 }
 
 /// What to do about members that move. Their order depends on what runs, so only `rollout` knows it.
-fn moves(plan: &Plan, before: &Record, relocated: &[Relocation<'_>]) -> String {
+fn move_advice(plan: &Plan, before: &Record, relocated: &[Relocation<'_>]) -> String {
     let (cluster, first) = (&plan.folder, &relocated[0]);
     let obstacles = BTreeSet::from_iter(relocated.iter().filter_map(|moved| {
         Some(format!(
@@ -211,10 +217,10 @@ pub(crate) fn order<'p>(
     plan: &'p Plan,
     compose: &BTreeMap<TreePath, Compose>,
     comparison: &Comparison,
-    stale: &Stale,
+    stale: &StaleMembers,
     is_absent: impl Fn(&str, &str) -> bool,
 ) -> Work<'p> {
-    let mut hosts = hosts(compiled, plan, compose, comparison);
+    let mut hosts = host_changes(compiled, plan, compose, comparison);
     for (host, members) in stale {
         let entry = hosts.entry(host).or_default();
         entry.stale = members.iter().map(String::as_str).collect();
@@ -225,7 +231,7 @@ pub(crate) fn order<'p>(
             .filter(|member| is_absent(host, member))
             .collect();
     }
-    work(plan, &hosts, &changes(compiled, comparison))
+    rollout_work(plan, &hosts, &changes(compiled, comparison))
 }
 
 /// The members whose restart has to be forced, because their Compose service stays the same.
@@ -235,7 +241,7 @@ pub(crate) fn forced_restarts<'p>(
     compose: &BTreeMap<TreePath, Compose>,
     comparison: &Comparison,
 ) -> Vec<&'p str> {
-    let hosts = hosts(compiled, plan, compose, comparison);
+    let hosts = host_changes(compiled, plan, compose, comparison);
     let forced = plan.members().filter_map(|(_, member)| {
         let (name, host) = (member.name.as_str(), hosts.get(member.host.as_str())?);
         host.needs_force(name).then_some(name)
@@ -244,7 +250,7 @@ pub(crate) fn forced_restarts<'p>(
 }
 
 /// What changes on each host.
-fn hosts<'c>(
+fn host_changes<'c>(
     compiled: &Compiled,
     plan: &'c Plan,
     compose: &'c BTreeMap<TreePath, Compose>,
@@ -253,12 +259,13 @@ fn hosts<'c>(
     let place = format!("{}/{}", compiled.name, Hosts.name());
     let mut hosts: BTreeMap<&str, Host<'_>> = BTreeMap::new();
     for (path, read) in compose {
-        if let (Some((host, _)), Ok(project)) = (of_host(path.as_str(), &place, plan), read) {
+        if let (Some((host, _)), Ok(project)) = (split_host_path(path.as_str(), &place, plan), read)
+        {
             hosts.entry(host).or_default().set_project(project);
         }
     }
     for diff in &comparison.diffs {
-        if let Some((host, path)) = of_host(diff.path.as_str(), &place, plan) {
+        if let Some((host, path)) = split_host_path(diff.path.as_str(), &place, plan) {
             hosts.entry(host).or_default().files.insert(path, diff);
         }
     }
@@ -268,10 +275,10 @@ fn hosts<'c>(
 /// What applies a change on the local engine, if it recreates anything there.
 fn local_commands(compiled: &Compiled, compose: &BTreeMap<TreePath, Compose>) -> String {
     let place = format!("{}/{}", compiled.name, Local.name());
-    let mut own = compose
+    let mut local_files = compose
         .iter()
         .filter(|(path, _)| path.as_str().starts_with(&format!("{place}/")));
-    let is_changed = own.any(|(_, read)| {
+    let is_changed = local_files.any(|(_, read)| {
         let changed = read.as_ref().map(|(before, after)| after.replaces(before));
         changed.unwrap_or_default()
     });
@@ -284,7 +291,7 @@ fn local_commands(compiled: &Compiled, compose: &BTreeMap<TreePath, Compose>) ->
 
 /// The host to which a file in this folder of a cluster belongs, and the path in the folder of the host. `None` if the host is no
 /// longer described: it gets no files.
-fn of_host<'p>(path: &'p str, place: &str, plan: &Plan) -> Option<(&'p str, &'p str)> {
+fn split_host_path<'p>(path: &'p str, place: &str, plan: &Plan) -> Option<(&'p str, &'p str)> {
     let path = path.strip_prefix(place)?.strip_prefix('/')?;
     let (host, path) = path.split_once('/')?;
     plan.inventory.find_host(host).map(|_| (host, path))
@@ -292,7 +299,7 @@ fn of_host<'p>(path: &'p str, place: &str, plan: &Plan) -> Option<(&'p str, &'p 
 
 /// The settings that change, if the earlier ones are known.
 fn changes(compiled: &Compiled, comparison: &Comparison) -> Vec<Change> {
-    let before = comparison.before(&format!("{}/{NAME}", compiled.name));
+    let before = comparison.old_text(&format!("{}/{NAME}", compiled.name));
     let changes = before.map(|before| Record::parse(&before).changes(&compiled.record));
     changes.unwrap_or_default()
 }
@@ -302,7 +309,7 @@ fn changes_encryption(change: &Change) -> bool {
     let state = |said: &Option<String>| said.as_deref().and_then(Encryption::named);
     let [before, after] =
         [&change.before, &change.after].map(|said| state(said).unwrap_or(Encryption::Off));
-    change.option == ENCRYPTION && before != after
+    change.option == ENCRYPTION_OPTION && before != after
 }
 
 /// Whether existing hosts get other addresses.
@@ -313,15 +320,19 @@ fn changes_addresses(changes: &[Change]) -> bool {
     })
 }
 
-fn work<'p>(plan: &'p Plan, hosts: &BTreeMap<&str, Host<'_>>, changes: &[Change]) -> Work<'p> {
-    let named = |is_meant: &dyn Fn(&Host<'_>) -> bool| -> Vec<String> {
-        let meant = hosts.iter().filter(|(_, host)| is_meant(host));
-        meant.map(|(name, _)| (*name).to_owned()).collect()
+fn rollout_work<'p>(
+    plan: &'p Plan,
+    hosts: &BTreeMap<&str, Host<'_>>,
+    changes: &[Change],
+) -> Work<'p> {
+    let named = |is_selected: &dyn Fn(&Host<'_>) -> bool| -> Vec<String> {
+        let selected = hosts.iter().filter(|(_, host)| is_selected(host));
+        selected.map(|(name, _)| (*name).to_owned()).collect()
     };
     // The files of a host name the other hosts, so members with new addresses do not find members with old ones.
     if changes_addresses(changes) {
         return Work {
-            readdressed: named(&|host| host.project.is_some()),
+            readdressed_hosts: named(&|host| host.project.is_some()),
             ..Work::default()
         };
     }
@@ -344,12 +355,12 @@ fn work<'p>(plan: &'p Plan, hosts: &BTreeMap<&str, Host<'_>>, changes: &[Change]
     let set_ups = [(early, true), (others, false)].into_iter();
     let set_ups = set_ups.filter(|(hosts, _)| !hosts.is_empty());
     Work {
-        opened: named(&|host| host.widens_firewall() && is_late(host)),
+        firewalls_to_open: named(&|host| host.widens_firewall() && is_late(host)),
         set_ups: Vec::from_iter(set_ups.map(|(hosts, has_firewall)| SetUp {
             hosts,
             has_firewall,
         })),
-        closed: named(&is_late),
+        firewalls_to_close: named(&is_late),
         batches,
         ..Work::default()
     }
@@ -365,16 +376,16 @@ fn entries<'p>(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, work: &Work<'p>) -
         let description = format!("the firewalls of {} {change}", hosts.join(", "));
         (!hosts.is_empty()).then(|| of_hosts(description, vec![line]))
     };
-    let readdressed = work.readdressed.iter();
+    let readdressed = work.readdressed_hosts.iter();
     let mut entries = Vec::from_iter(
         readdressed.map(|host| of_hosts(format!("{host}, with everything on it"), Vec::new())),
     );
     for phase in Phase::ALL {
         match phase {
             Phase::OpenFirewalls => entries.extend(firewalls(
-                &work.opened,
+                &work.firewalls_to_open,
                 "get the new rules in addition to the old ones, before you copy any files",
-                Hosts::let_in(plan, "HOST"),
+                Hosts::add_firewall_rules(plan, "HOST"),
             )),
             Phase::SetUpSystems => entries.extend(work.set_ups.iter().map(|set_up| {
                 let but = if set_up.has_firewall {
@@ -389,9 +400,9 @@ fn entries<'p>(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, work: &Work<'p>) -
                 entries.extend(work.batches.iter().map(|batch| entry(plan, hosts, batch)));
             }
             Phase::CloseFirewalls => entries.extend(firewalls(
-                &work.closed,
+                &work.firewalls_to_close,
                 "drop the old rules",
-                Hosts::shut_out(plan, "HOST"),
+                Hosts::replace_firewall(plan, "HOST"),
             )),
             // These depend on what the hosts run, or need nothing of somebody who copies the files by hand.
             Phase::NoteFormerHosts
@@ -426,18 +437,20 @@ fn entry<'p>(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, batch: &UpdateStep<'
     let members = format!("{component}: {}", Vec::from_iter(places).join(", "));
     let (description, commands) = match batch.update {
         Update::Exchange => {
-            let args = if batch.builds {
+            let args = if batch.rebuilds_images {
                 "--build MEMBERS"
             } else {
                 "MEMBERS"
             };
             (
                 format!("{members}, replacing members that are no longer described"),
-                vec![Hosts::exchange(plan, "HOST", args)],
+                vec![Hosts::up_removing_orphans(plan, "HOST", args)],
             )
         }
         Update::Restart => {
-            let build = batch.builds.then(|| Hosts::build(plan, "HOST", "MEMBERS"));
+            let build = batch
+                .rebuilds_images
+                .then(|| Hosts::build(plan, "HOST", "MEMBERS"));
             let is_forced = batch
                 .members()
                 .any(|(host, one)| hosts[host].needs_force(one));
@@ -445,12 +458,12 @@ fn entry<'p>(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, batch: &UpdateStep<'
             (members, Vec::from_iter(build.or(force)))
         }
         Update::Reload | Update::Configure => {
-            let does = match (batch.lines.is_empty(), batch.has_procedure) {
+            let suffix = match (batch.lines.is_empty(), batch.has_procedure) {
                 (true, _) => ": what `procedure` says above",
                 (false, false) => " reloads its configuration",
                 (false, true) => " reloads its configuration; then what `procedure` says above",
             };
-            (format!("{component}{does}"), batch.lines.clone())
+            (format!("{component}{suffix}"), batch.lines.clone())
         }
     };
     Entry {
@@ -485,8 +498,10 @@ fn restart_updates<'p>(
     let mut batches = vec![exchanged, restarted];
     batches.retain(|batch| !batch.hosts.is_empty());
     for batch in &mut batches {
-        let builds = batch.members().any(|(host, one)| hosts[host].builds(one));
-        batch.builds = builds;
+        let builds = batch
+            .members()
+            .any(|(host, one)| hosts[host].rebuilds_image(one));
+        batch.rebuilds_images = builds;
     }
     batches
 }
@@ -500,8 +515,9 @@ fn reload_batch<'p>(
     exchanges: bool,
 ) -> Option<UpdateStep<'p>> {
     let (mut types, mut has_steps) = (Vec::new(), false);
-    let grows = grows(plan, hosts, component)
-        || stores_behind(plan, component).any(|store| grows(plan, hosts, &store.component));
+    let grows = gains_members(plan, hosts, component)
+        || proxied_stores(plan, component)
+            .any(|store| gains_members(plan, hosts, &store.component));
     for (name, members) in plan.members_by_host(component) {
         let host = hosts.get(name.as_str());
         let Some(host) = host.filter(|host| host.replaces_members == exchanges) else {
@@ -534,7 +550,7 @@ fn reload_batch<'p>(
 }
 
 /// Whether a store gets new members.
-fn grows(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, component: &Name) -> bool {
+fn gains_members(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, component: &Name) -> bool {
     let groups = plan.workloads.iter();
     let stores = groups.filter(|group| group.component == *component && !group.volumes.is_empty());
     stores.flat_map(|group| &group.members).any(|member| {
@@ -544,13 +560,13 @@ fn grows(plan: &Plan, hosts: &BTreeMap<&str, Host<'_>>, component: &Name) -> boo
 }
 
 /// Who cannot reach a component that listens on another port, and until which step.
-fn waits<'p>(
+fn unreachable_notes<'p>(
     plan: &'p Plan,
     hosts: &BTreeMap<&str, Host<'_>>,
     steps: &[Entry<'_>],
 ) -> Vec<(&'p Name, String)> {
     let filters = hosts.values().filter_map(Host::firewalls);
-    let moved = filters.flat_map(|(before, after)| firewall::moved(before, after));
+    let moved = filters.flat_map(|(before, after)| firewall::moved_listeners(before, after));
     let moved: BTreeSet<(String, String)> = moved.collect();
     let mut callers: BTreeMap<&Name, BTreeSet<&Name>> = BTreeMap::new();
     for (group, port) in &moved {
@@ -559,8 +575,8 @@ fn waits<'p>(
             continue;
         };
         let ports = workload.members.iter().flat_map(|member| &member.ports);
-        let ports = ports.filter(|own| own.port.to_string() == *port);
-        let ports: Vec<_> = ports.map(|own| &own.name).collect();
+        let ports = ports.filter(|component_steps| component_steps.port.to_string() == *port);
+        let ports: Vec<_> = ports.map(|component_steps| &component_steps.name).collect();
         let flows = plan.flows.iter();
         let flows = flows.filter(|flow| flow.to == workload.name && ports.contains(&&flow.port));
         let from = flows.filter_map(|flow| plan.workload(&flow.from));
@@ -570,8 +586,8 @@ fn waits<'p>(
     }
     let numbers = |component: &Name| -> Vec<usize> {
         let steps = (1..).zip(steps);
-        let own = steps.filter(|(_, step)| step.component == Some(component));
-        own.map(|(number, _)| number).collect()
+        let component_steps = steps.filter(|(_, step)| step.component == Some(component));
+        component_steps.map(|(number, _)| number).collect()
     };
     let lines = callers.into_iter().filter_map(|(component, callers)| {
         let first = *numbers(component).first()?;

@@ -6,18 +6,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{TargetCost, row};
 use crate::changes::effect::Severity;
-use crate::system::terminal::{HEADING, count};
+use crate::system::terminal::{HEADING, pluralize};
 
 /// The size of a screen, without the lines of the prompt and of the closing hint.
-const ROWS: usize = 40;
-const COLUMNS: usize = 160;
+const SCREEN_ROWS: usize = 40;
+const SCREEN_COLUMNS: usize = 160;
 /// How many characters of a step leave room for its cost and its hosts.
-const STEP: usize = 110;
+const STEP_WIDTH: usize = 110;
 
 /// Whether a text fits on a screen that wraps long lines.
-pub(crate) fn fits(text: &str) -> bool {
-    let rows = |line: &str| line.chars().count().div_ceil(COLUMNS).max(1);
-    text.lines().take(ROWS + 1).map(rows).sum::<usize>() <= ROWS
+pub(crate) fn fits_screen(text: &str) -> bool {
+    let rows = |line: &str| line.chars().count().div_ceil(SCREEN_COLUMNS).max(1);
+    text.lines().take(SCREEN_ROWS + 1).map(rows).sum::<usize>() <= SCREEN_ROWS
 }
 
 pub(in crate::changes) struct Overview<'s> {
@@ -35,9 +35,9 @@ struct SimilarSteps<'s> {
 /// The steps of each target, by their cost and by what they have in common.
 type Targets<'s> = BTreeMap<&'s str, BTreeMap<Severity, BTreeMap<String, SimilarSteps<'s>>>>;
 
-fn targets<'s>(prices: &'s [TargetCost], fresh: &BTreeSet<String>) -> Targets<'s> {
+fn targets<'s>(target_costs: &'s [TargetCost], fresh: &BTreeSet<String>) -> Targets<'s> {
     let mut targets = Targets::new();
-    for TargetCost { place, lines } in prices {
+    for TargetCost { place, lines } in target_costs {
         let (target, host) = match place.rsplit_once('/') {
             Some((target, host)) if target.contains('/') => (target, Some(host)),
             Some(_) | None => (place.as_str(), None),
@@ -54,12 +54,12 @@ fn targets<'s>(prices: &'s [TargetCost], fresh: &BTreeSet<String>) -> Targets<'s
                 .or_default()
                 .entry(line.severity)
                 .or_default();
-            let alike = steps.entry(shape).or_insert(SimilarSteps {
+            let similar = steps.entry(shape).or_insert(SimilarSteps {
                 first: &line.text,
                 hosts: Vec::new(),
             });
-            if alike.hosts.last() != host.as_ref() {
-                alike.hosts.extend(host);
+            if similar.hosts.last() != host.as_ref() {
+                similar.hosts.extend(host);
             }
         }
     }
@@ -73,10 +73,13 @@ fn shape(step: &str, host: &str) -> String {
 
 impl<'s> Overview<'s> {
     /// `fresh` has the places in which nothing has run so far.
-    pub(in crate::changes) fn of(prices: &'s [TargetCost], fresh: &BTreeSet<String>) -> Self {
+    pub(in crate::changes) fn of(target_costs: &'s [TargetCost], fresh: &BTreeSet<String>) -> Self {
         Self {
-            targets: targets(prices, fresh),
-            unknown: prices.iter().filter(|price| price.lines.is_err()).collect(),
+            targets: targets(target_costs, fresh),
+            unknown: target_costs
+                .iter()
+                .filter(|target_cost| target_cost.lines.is_err())
+                .collect(),
         }
     }
 
@@ -86,15 +89,15 @@ impl<'s> Overview<'s> {
             .unknown
             .iter()
             .take(max)
-            .map(|price| price.text())
+            .map(|target_cost| target_cost.text())
             .collect();
         for (target, costs) in &self.targets {
             out += &format!("{HEADING}{target}{HEADING:#}\n");
             for (severity, steps) in costs {
-                for (number, alike) in (1..=max).zip(steps.values()) {
-                    let mut text = alike.text(*severity);
+                for (number, similar) in (1..=max).zip(steps.values()) {
+                    let mut text = similar.text(*severity);
                     if number == max && steps.len() > max {
-                        text += &format!("; and {}", count(steps.len() - max, "other"));
+                        text += &format!("; and {}", pluralize(steps.len() - max, "other"));
                     }
                     out += &row(*severity, &text);
                 }
@@ -108,7 +111,7 @@ impl SimilarSteps<'_> {
     fn text(&self, severity: Severity) -> String {
         let step = match severity == Severity::Danger {
             true => self.first.to_owned(),
-            false => clipped(self.first, STEP),
+            false => truncate(self.first, STEP_WIDTH),
         };
         match self.hosts.as_slice() {
             [] => step,
@@ -118,7 +121,7 @@ impl SimilarSteps<'_> {
     }
 }
 
-fn clipped(text: &str, width: usize) -> String {
+fn truncate(text: &str, width: usize) -> String {
     match text.chars().count() > width {
         true => text.chars().take(width - 1).chain(['…']).collect(),
         false => text.to_owned(),
@@ -134,7 +137,7 @@ mod tests {
 
     #[test]
     fn a_thousand_hosts_share_a_line_and_hide_no_danger() {
-        let price = |number: usize| {
+        let target_cost = |number: usize| {
             let line = match number {
                 700 => Line::new(Severity::Danger, "pg-3 starts empty".to_owned()),
                 1000 => Line::new(Severity::Procedure, "the host's clock".to_owned()),
@@ -145,8 +148,8 @@ mod tests {
                 lines: Ok(vec![line]),
             }
         };
-        let prices = Vec::from_iter((1..=1000).map(price));
-        let overview = Overview::of(&prices, &["shop/hosts/node-1000".to_owned()].into());
+        let target_costs = Vec::from_iter((1..=1000).map(target_cost));
+        let overview = Overview::of(&target_costs, &["shop/hosts/node-1000".to_owned()].into());
         let expected = "\
 shop/hosts
      danger  node-700: pg-3 starts empty

@@ -7,7 +7,7 @@ use lurus_spec::file_tree::Impact;
 use lurus_spec::plan::Cost;
 use serde_json::Value;
 
-use super::super::effect::{Line, Severity, line, ranges};
+use super::super::effect::{Line, Severity, cost_line, join_ranges};
 use super::{Change, Texts};
 
 pub(super) struct Object<'a> {
@@ -31,9 +31,9 @@ impl Object<'_> {
         let added = without(&new, &old);
         let removed = without(&old, &new);
         let stay = without(&new, &added);
-        let mut lines: Vec<Line> = self.refused(&stay).into_iter().collect();
+        let mut lines: Vec<Line> = self.immutable_field_steps(&stay).into_iter().collect();
         if !added.is_empty() {
-            let pods = ranges(&added);
+            let pods = join_ranges(&added);
             lines.push(match replaces_job && self.kind == "Job" {
                 true => {
                     let text = format!("{pods} ({}): runs again", self.reason(texts));
@@ -43,7 +43,7 @@ impl Object<'_> {
             });
         }
         if !removed.is_empty() {
-            let text = format!("{} ({self})", ranges(&removed));
+            let text = format!("{} ({self})", join_ranges(&removed));
             lines.push(Line::new(Severity::Removed, text));
         }
         if !stay.is_empty() && before["spec"]["template"] != after["spec"]["template"] {
@@ -56,30 +56,32 @@ impl Object<'_> {
                 ("DaemonSet", [_, _, ..]) => order.insert(0, "host by host".to_owned()),
                 _ => {}
             }
-            let pods = ranges(&stay);
+            let pods = join_ranges(&stay);
             let mut text = format!("{pods} ({})", self.reason(texts));
             if !order.is_empty() {
                 text += &format!(": {}", order.join(", "));
             }
             lines.push(Line::new(Severity::Recreate, text));
-            for (cost, names) in self.variables(impact) {
+            for (cost, names) in self.variable_costs(impact) {
                 let names: Vec<&str> = names.into_iter().collect();
-                lines.push(line(&cost, &pods, &format!(" ({})", names.join(", "))));
+                lines.push(cost_line(&cost, &pods, &format!(" ({})", names.join(", "))));
             }
         }
         lines
     }
 
     /// Changed variables that cost more than new pods, by cost.
-    fn variables<'i>(&self, impact: &'i Impact) -> BTreeMap<Cost, BTreeSet<&'i str>> {
-        let said = |object: &Value, variable: &str| {
+    fn variable_costs<'i>(&self, impact: &'i Impact) -> BTreeMap<Cost, BTreeSet<&'i str>> {
+        let variable_value = |object: &Value, variable: &str| {
             let containers = &object["spec"]["template"]["spec"]["containers"];
             let all = containers[0]["env"].as_array()?;
             all.iter().find(|set| set["name"] == variable).cloned()
         };
         let mut costs: BTreeMap<Cost, BTreeSet<&str>> = BTreeMap::new();
         for (variable, cost) in &impact.keys {
-            if said(&self.change.before, variable) != said(&self.change.after, variable) {
+            if variable_value(&self.change.before, variable)
+                != variable_value(&self.change.after, variable)
+            {
                 costs.entry(cost.clone()).or_default().insert(variable);
             }
         }
@@ -110,7 +112,7 @@ impl Object<'_> {
 
     /// The steps that are needed before the object can be applied, if fields change that Kubernetes does not allow to
     /// change.
-    fn refused(&self, pods: &[String]) -> Option<Line> {
+    fn immutable_field_steps(&self, pods: &[String]) -> Option<Line> {
         let fixed: &[&str] = match self.kind {
             "DaemonSet" | "Deployment" => &["selector"],
             "PersistentVolume" => &["local", "nodeAffinity"],
@@ -132,7 +134,7 @@ impl Object<'_> {
         if fields.is_empty() {
             return None;
         }
-        let delete = delete(&[self]);
+        let delete = delete_command(&[self]);
         let severity = match self.kind {
             "PersistentVolume" => Severity::Danger,
             _ => Severity::Procedure,
@@ -154,7 +156,7 @@ impl Object<'_> {
         };
         let what = match pods {
             [] => self.to_string(),
-            pods => format!("{} ({self})", ranges(pods)),
+            pods => format!("{} ({self})", join_ranges(pods)),
         };
         let text = format!("{what}, {}: {how}", fields.join(", "));
         Some(Line::new(severity, text))
@@ -168,7 +170,7 @@ impl Object<'_> {
     }
 
     fn reason(&self, texts: &Texts) -> String {
-        let mut named: Vec<String> = texts.named.iter().cloned().collect();
+        let mut named: Vec<String> = texts.labels.iter().cloned().collect();
         named.push(self.to_string());
         named.join(", ")
     }
@@ -181,11 +183,11 @@ impl fmt::Display for Object<'_> {
 }
 
 /// The command that deletes objects of one namespace.
-pub(super) fn delete(objects: &[&Object<'_>]) -> String {
-    let space = objects.first().and_then(|first| first.namespace());
-    let space = space.map_or_default(|space| format!(" -n {space}"));
+pub(super) fn delete_command(objects: &[&Object<'_>]) -> String {
+    let namespace = objects.first().and_then(|first| first.namespace());
+    let namespace = namespace.map_or_default(|namespace| format!(" -n {namespace}"));
     let names = objects.iter();
     let names =
         names.map(|object| format!(" {}/{}", object.kind.to_ascii_lowercase(), object.name));
-    format!("kubectl{space} delete{}", names.collect::<String>())
+    format!("kubectl{namespace} delete{}", names.collect::<String>())
 }

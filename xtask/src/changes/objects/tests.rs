@@ -37,7 +37,7 @@ fn impact() -> Impact {
     Impact {
         workloads: ["a-1", "a-2", "a-3"].map(str::to_owned).into(),
         cost: Cost::Recreate,
-        texts: [
+        embedded_files: [
             text("a.conf", Cost::Procedure("copies first".into()), &[]),
             text(
                 "a.yml",

@@ -8,34 +8,34 @@ use lurus_spec::markdown::{Block, Markdown, print};
 
 use super::sections::Section;
 use super::{ClusterReport, Report};
-use crate::changes::dedup::{Class, Edit, programs};
+use crate::changes::dedup::{Class, Edit, programs_line};
 use crate::changes::effect::Severity;
 use crate::repo::commit::Commit;
-use crate::system::terminal::count;
+use crate::system::terminal::pluralize;
 
 /// The size in bytes that only risks make a comment exceed. Bitbucket accepts 32,768 characters, GitHub 65,536, GitLab a million.
 pub(crate) const MAX_COMMENT_BYTES: usize = 32_000;
 /// The room that is kept for the note on what was cut.
-const NOTE: usize = 600;
+const NOTE_BYTES: usize = 600;
 /// The room that long changes of configuration leave for the parts below them.
 const FOOTER_BYTES: usize = 6_000;
 /// Changes of configuration with more lines are folded.
-const UNFOLDED: usize = 40;
+const MAX_UNFOLDED_LINES: usize = 40;
 /// The marker by which a program finds the comment that it wrote before.
-const MARK: &str = "cargo xtask diff";
+const COMMENT_MARKER: &str = "cargo xtask diff";
 
 impl Report {
     /// `commit` is the commit to compare with; `None` for the files on disk.
     pub(crate) fn comment(&self, edits: &[Edit], commit: Option<&Commit>) -> String {
         let mut head = print(&[
-            Block::Comment(MARK.to_owned()),
+            Block::Comment(COMMENT_MARKER.to_owned()),
             Block::Heading(3, Markdown::text("Changes to the clusters")),
         ]);
         for Section { title, lines } in self.risks() {
-            head += &Part::open(&format!("⚠️ {title}"), Block::Output).printed(&lines);
+            head += &Part::open(&format!("⚠️ {title}"), Block::Output).render(&lines);
         }
         for Section { title, lines } in self.user_impact() {
-            head += &Part::open(&title, Block::Output).printed(&lines);
+            head += &Part::open(&title, Block::Output).render(&lines);
         }
         let against = commit.map_or_else(|| Markdown::text("the files on disk"), Markdown::code);
         if self.costs.is_empty() {
@@ -51,24 +51,24 @@ impl Report {
             "cargo xtask diff{} --distinct",
             base.unwrap_or_default()
         ));
-        let foot =
+        let footer =
             format!("\nCompared with {against}. To see all of this, and the steps: {command}\n");
         let mut body = Body {
-            bytes_left: MAX_COMMENT_BYTES.saturating_sub(head.len() + foot.len() + NOTE),
+            bytes_left: MAX_COMMENT_BYTES.saturating_sub(head.len() + footer.len() + NOTE_BYTES),
             ..Body::default()
         };
-        self.fill(&mut body, edits);
-        format!("{head}{}{}{foot}", body.note(), body.text)
+        self.fill_body(&mut body, edits);
+        format!("{head}{}{}{footer}", body.truncation_note(), body.text)
     }
 
     /// Adds the parts in the order of their importance.
-    fn fill(&self, body: &mut Body, edits: &[Edit]) {
+    fn fill_body(&self, body: &mut Body, edits: &[Edit]) {
         if let Some(Section { title, lines }) = self.manual_steps() {
             body.add(&Part::open(&title, Block::Output), "manual work", &[lines]);
         }
         let mut causes = self.causes();
         // Hundreds of settings of a new cluster must not push out one of a running cluster.
-        causes.sort_by_key(|section| section.lines.len() > UNFOLDED);
+        causes.sort_by_key(|section| section.lines.len() > MAX_UNFOLDED_LINES);
         for Section { title, lines } in causes {
             body.add(&Part::open(&title, Block::Output), "settings", &[lines]);
         }
@@ -98,13 +98,13 @@ impl Report {
         let mut configuration = of_class(Class::Configuration);
         let title = format!(
             "Generated configuration: {}",
-            count(configuration.len(), "distinct change")
+            pluralize(configuration.len(), "distinct change")
         );
         let part = Part {
-            is_folded: configuration.iter().map(Vec::len).sum::<usize>() > UNFOLDED,
+            is_folded: configuration.iter().map(Vec::len).sum::<usize>() > MAX_UNFOLDED_LINES,
             ..Part::open(&title, Block::Diff)
         };
-        configuration.extend(programs(edits).map(|line| vec![line]));
+        configuration.extend(programs_line(edits).map(|line| vec![line]));
         body.add(&part, "configuration", &configuration);
         body.bytes_left += kept;
 
@@ -133,13 +133,23 @@ impl Report {
     fn costs(&self, cluster: &ClusterReport) -> Markdown {
         // `None` where the files cannot be compared.
         let mut targets: BTreeMap<&str, BTreeSet<Option<Severity>>> = BTreeMap::new();
-        for price in self.costs.iter().filter(|price| !price.is_empty()) {
-            let mut parts = price.place.split('/');
+        for target_cost in self
+            .costs
+            .iter()
+            .filter(|target_cost| !target_cost.is_empty())
+        {
+            let mut parts = target_cost.place.split('/');
             if parts.next() == Some(cluster.name.as_str()) {
                 let steps = targets.entry(parts.next().unwrap_or_default()).or_default();
-                steps.extend(price.lines.iter().flatten().map(|line| Some(line.severity)));
+                steps.extend(
+                    target_cost
+                        .lines
+                        .iter()
+                        .flatten()
+                        .map(|line| Some(line.severity)),
+                );
                 steps.remove(&Some(Severity::Nothing));
-                if price.lines.is_err() {
+                if target_cost.lines.is_err() {
                     steps.insert(None);
                 }
             }
@@ -184,12 +194,12 @@ impl<'t> Part<'t> {
         }
     }
 
-    fn printed(&self, lines: &[String]) -> String {
+    fn render(&self, lines: &[String]) -> String {
         let code = (self.code)(lines.join("\n"));
         if self.is_folded {
             format!(
                 "\n{}",
-                print(&[Block::Folded(self.title.to_owned(), vec![code])])
+                print(&[Block::Collapsible(self.title.to_owned(), vec![code])])
             )
         } else {
             format!("\n**{}**\n\n{}", Markdown::text(self.title), print(&[code]))
@@ -204,26 +214,26 @@ struct Body {
     /// The bytes that are left.
     bytes_left: usize,
     /// The number of lines that did not fit, by what they show.
-    cut: BTreeMap<&'static str, usize>,
+    omitted_lines: BTreeMap<&'static str, usize>,
 }
 
 impl Body {
     /// Adds groups of lines. The longest groups are cut first, so that a large file does not hide a small one.
     fn add(&mut self, part: &Part<'_>, what: &'static str, groups: &[Vec<String>]) {
         /// Below this share in bytes, whole groups are left out instead.
-        const MIN_SHARE: usize = 400;
+        const MIN_SHARE_BYTES: usize = 400;
         let (mut share, mut shown) = (self.bytes_left, groups.len());
         let all: usize = groups.iter().map(Vec::len).sum();
         while shown > 0 && all > 0 {
             let (lines, kept) = truncate_groups(&groups[..shown], share);
-            let text = part.printed(&lines);
+            let text = part.render(&lines);
             if text.len() <= self.bytes_left {
                 self.bytes_left -= text.len();
                 self.text += &text;
                 self.count(what, all - kept);
                 return;
             }
-            match share > MIN_SHARE {
+            match share > MIN_SHARE_BYTES {
                 true => share = share * 7 / 8,
                 false => shown = shown * 7 / 8,
             }
@@ -233,16 +243,16 @@ impl Body {
 
     fn count(&mut self, what: &'static str, lines: usize) {
         if lines > 0 {
-            *self.cut.entry(what).or_default() += lines;
+            *self.omitted_lines.entry(what).or_default() += lines;
         }
     }
 
-    fn note(&self) -> String {
+    fn truncation_note(&self) -> String {
         let cut = self
-            .cut
+            .omitted_lines
             .iter()
-            .map(|(what, lines)| format!("{} of {what}", count(*lines, "line")));
-        match self.cut.is_empty() {
+            .map(|(what, lines)| format!("{} of {what}", pluralize(*lines, "line")));
+        match self.omitted_lines.is_empty() {
             true => String::new(),
             false => format!(
                 "\n**Too long for a comment.** No risk is left out, but {}. The command at the end shows them.\n",
@@ -254,7 +264,7 @@ impl Body {
 
 /// The lines of each group that fit into `share` bytes, with a mark for each gap; and their number without the marks.
 fn truncate_groups(groups: &[Vec<String>], share: usize) -> (Vec<String>, usize) {
-    let mark = |gap: usize| (gap > 0).then(|| format!("… {} left out", count(gap, "line")));
+    let mark = |gap: usize| (gap > 0).then(|| format!("… {} left out", pluralize(gap, "line")));
     let (mut lines, mut kept) = (Vec::new(), 0);
     for group in groups {
         let (mut used, mut gap) = (0, 0);

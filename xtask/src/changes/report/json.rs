@@ -37,7 +37,7 @@ impl Report {
             "clusters": Vec::from_iter(self.clusters.iter().map(cluster)),
             "dangers": Vec::from_iter(self.dangers.iter().map(danger)),
             "other_consents": self.other_consents,
-            "sealed_secrets": self.sealed,
+            "sealed_secrets": self.sealed_changes,
             "kubernetes_secrets": Vec::from_iter(self.clusters.iter().flat_map(|one| &one.new_secrets)),
             "configuration": edits,
             "steps": Vec::from_iter(self.costs.iter().flat_map(steps)),
@@ -97,9 +97,10 @@ fn setting(change: &Change) -> Value {
     })
 }
 
-fn steps(price: &TargetCost) -> Vec<Value> {
-    let step = |cost: &str, text: &str| json!({"place": price.place, "cost": cost, "text": text});
-    match &price.lines {
+fn steps(target_cost: &TargetCost) -> Vec<Value> {
+    let step =
+        |cost: &str, text: &str| json!({"place": target_cost.place, "cost": cost, "text": text});
+    match &target_cost.lines {
         Ok(lines) => lines
             .iter()
             .map(|line| step(&line.severity.to_string(), &line.text))

@@ -6,10 +6,10 @@ use lurus_spec::guarantees;
 use lurus_spec::settings::{Change, NAME, Subject};
 
 use super::{ClusterReport, Report, State, is_lurus_version};
-use crate::changes::danger::{Kind as DangerKind, allow, allow_generated_command};
-use crate::changes::effect::ranges;
-use crate::changes::excerpt::{abridged, visible};
-use crate::system::terminal::count;
+use crate::changes::danger::{Kind as DangerKind, allow_command, allow_generated_command};
+use crate::changes::effect::join_ranges;
+use crate::changes::excerpt::{abridge_pair, escape_control_chars};
+use crate::system::terminal::pluralize;
 
 /// Lines under a title. Only the lines have users' text.
 pub(super) struct Section {
@@ -20,7 +20,7 @@ pub(super) struct Section {
 impl Section {
     /// `None` without lines.
     fn new(title: &str, lines: impl IntoIterator<Item = String>) -> Option<Self> {
-        let lines = Vec::from_iter(lines.into_iter().map(|line| visible(&line)));
+        let lines = Vec::from_iter(lines.into_iter().map(|line| escape_control_chars(&line)));
         (!lines.is_empty()).then(|| Self {
             title: title.to_owned(),
             lines,
@@ -29,7 +29,7 @@ impl Section {
 }
 
 /// The values of each key, in the order in which the keys first appear.
-fn grouped<K: Ord + Clone, V>(pairs: impl IntoIterator<Item = (K, V)>) -> Vec<(K, Vec<V>)> {
+fn group_by_key<K: Ord + Clone, V>(pairs: impl IntoIterator<Item = (K, V)>) -> Vec<(K, Vec<V>)> {
     let mut indices = BTreeMap::new();
     let mut groups: Vec<(K, Vec<V>)> = Vec::new();
     for (key, value) in pairs {
@@ -42,8 +42,8 @@ fn grouped<K: Ord + Clone, V>(pairs: impl IntoIterator<Item = (K, V)>) -> Vec<(K
     groups
 }
 
-fn listed<'n>(names: impl IntoIterator<Item = &'n str>) -> String {
-    ranges(&Vec::from_iter(BTreeSet::from_iter(names)))
+fn join_names<'n>(names: impl IntoIterator<Item = &'n str>) -> String {
+    join_ranges(&Vec::from_iter(BTreeSet::from_iter(names)))
 }
 
 impl Report {
@@ -60,7 +60,10 @@ impl Report {
             "Consent to other dangers",
             self.other_consents.clone(),
         ));
-        sections.extend(Section::new("Sealed secrets change", self.sealed.clone()));
+        sections.extend(Section::new(
+            "Sealed secrets change",
+            self.sealed_changes.clone(),
+        ));
         let secrets = self
             .clusters
             .iter()
@@ -82,23 +85,27 @@ impl Report {
             let notes = [Some(consent), danger.advice.clone(), obstacle];
             ((notes, danger.dedup_key()), danger.place_and_text())
         });
-        let dangers = grouped(dangers).into_iter().map(|((notes, _), alike)| {
-            let places = listed(alike.iter().map(|(place, _)| *place));
-            (notes, format!("{places}: {}", alike[0].1))
-        });
+        let dangers = group_by_key(dangers)
+            .into_iter()
+            .map(|((notes, _), alike)| {
+                let places = join_names(alike.iter().map(|(place, _)| *place));
+                (notes, format!("{places}: {}", alike[0].1))
+            });
         let mut lines = Vec::new();
-        for (notes, texts) in grouped(dangers) {
+        for (notes, texts) in group_by_key(dangers) {
             lines.extend(texts);
             lines.extend(notes.iter().flatten().map(|note| format!("  {note}")));
         }
         let missing = of_kind().filter(|danger| danger.allowed.is_none());
-        for (cluster, dangers) in grouped(missing.map(|danger| (danger.cluster.as_str(), danger))) {
+        for (cluster, dangers) in
+            group_by_key(missing.map(|danger| (danger.cluster.as_str(), danger)))
+        {
             lines.push(format!(
                 "To allow this for {cluster}, run this and commit consent/:"
             ));
             lines.push(match self.has_base {
                 true => format!("  {}", allow_generated_command(&dangers)),
-                false => format!("  {}", allow([cluster])),
+                false => format!("  {}", allow_command([cluster])),
             });
         }
         lines
@@ -131,10 +138,11 @@ impl Report {
                 return None;
             }
             clauses.extend(cluster.user_impact.iter().flatten().cloned());
-            let shut = cluster.guarantees.iter().filter(|one| revokes_access(one));
-            let shut = BTreeSet::from_iter(shut.map(|change| &change.subject));
+            let revoked = cluster.guarantees.iter().filter(|one| revokes_access(one));
+            let revoked = BTreeSet::from_iter(revoked.map(|change| &change.subject));
             clauses.extend(
-                shut.iter()
+                revoked
+                    .iter()
                     .map(|name| format!("who may connect to {name} changes")),
             );
             let access = cluster
@@ -161,10 +169,10 @@ impl Report {
             };
             Some((line, cluster.name.as_str()))
         });
-        let lines = grouped(clusters).into_iter();
+        let lines = group_by_key(clusters).into_iter();
         Section::new(
             "What users will feel",
-            lines.map(|(line, clusters)| format!("{}: {line}", listed(clusters))),
+            lines.map(|(line, clusters)| format!("{}: {line}", join_names(clusters))),
         )
     }
 
@@ -175,15 +183,18 @@ impl Report {
                 .manual_steps
                 .iter()
                 .map(|step| step.split_once(' ').unwrap_or_default());
-            let alike = grouped(alike.map(|(member, step)| (step, member))).into_iter();
+            let alike = group_by_key(alike.map(|(member, step)| (step, member))).into_iter();
             alike.map(|(step, members)| {
-                (format!("{} {step}", listed(members)), cluster.name.as_str())
+                (
+                    format!("{} {step}", join_names(members)),
+                    cluster.name.as_str(),
+                )
             })
         });
-        let lines = grouped(steps).into_iter();
+        let lines = group_by_key(steps).into_iter();
         Section::new(
             "Manual work",
-            lines.map(|(step, clusters)| format!("{}: {step}", listed(clusters))),
+            lines.map(|(step, clusters)| format!("{}: {step}", join_names(clusters))),
         )
     }
 
@@ -210,19 +221,22 @@ impl Report {
                 ));
             }
         }
-        let all = grouped(all).into_iter();
-        let all =
-            all.map(|((kind, rest, subject), clusters)| ((listed(clusters), kind, rest), subject));
-        let lines = grouped(all)
+        let all = group_by_key(all).into_iter();
+        let all = all
+            .map(|((kind, rest, subject), clusters)| ((join_names(clusters), kind, rest), subject));
+        let lines = group_by_key(all)
             .into_iter()
             .map(|((clusters, kind, rest), subjects)| {
-                (clusters, format!("{kind:<10}  {}{rest}", listed(subjects)))
+                (
+                    clusters,
+                    format!("{kind:<10}  {}{rest}", join_names(subjects)),
+                )
             });
         let title = match weaken {
             true => "Guarantees that weaken",
             false => "Other changed guarantees",
         };
-        let sections = grouped(lines).into_iter();
+        let sections = group_by_key(lines).into_iter();
         sections
             .filter_map(|(clusters, lines)| Section::new(&format!("{title} in {clusters}"), lines))
             .collect()
@@ -250,16 +264,18 @@ impl Report {
                 all.push(((words, &change.subject), (cluster.name.as_str(), change)));
             }
         }
-        let all = grouped(all).into_iter().flat_map(|((words, _), found)| {
-            let clusters = listed(found.iter().map(|(cluster, _)| *cluster));
-            let key = (clusters, words);
-            found
-                .into_iter()
-                .map(move |(_, change)| (key.clone(), change))
-        });
-        let lines = grouped(all).into_iter();
+        let all = group_by_key(all)
+            .into_iter()
+            .flat_map(|((words, _), found)| {
+                let clusters = join_names(found.iter().map(|(cluster, _)| *cluster));
+                let key = (clusters, words);
+                found
+                    .into_iter()
+                    .map(move |(_, change)| (key.clone(), change))
+            });
+        let lines = group_by_key(all).into_iter();
         let lines = lines.map(|((clusters, words), changes)| (clusters, words.line(&changes)));
-        let sections = grouped(lines).into_iter();
+        let sections = group_by_key(lines).into_iter();
         sections
             .filter_map(|(clusters, lines)| Section::new(&format!("Settings of {clusters}"), lines))
             .collect()
@@ -300,7 +316,7 @@ impl SettingChange {
             (Some(old), None) if !option.is_empty() => format!(" {option} removed: {old}"),
             // The difference of a list has only the items that come and go.
             (Some(old), Some(new)) if option != "on" => {
-                let [old, new] = abridged(old, new);
+                let [old, new] = abridge_pair(old, new);
                 let space = if option.is_empty() { "" } else { " " };
                 format!("{space}{option} {old} → {new}")
             }
@@ -325,7 +341,7 @@ impl SettingChange {
 
     /// `redis max_memory 768MiB → 1GiB (spec/minimal.rs:61)`
     fn line(&self, changes: &[&Change]) -> String {
-        let names = listed(
+        let names = join_names(
             changes
                 .iter()
                 .map(|change| kind_and_name(&change.subject).1),
@@ -394,7 +410,8 @@ impl ClusterReport {
     /// `hosts: 9 files; local: 1 file`
     pub(super) fn file_counts(&self) -> String {
         let files = self.files.iter();
-        let files = files.map(|(target, number)| format!("{target}: {}", count(*number, "file")));
+        let files =
+            files.map(|(target, number)| format!("{target}: {}", pluralize(*number, "file")));
         Vec::from_iter(files).join("; ")
     }
 }

@@ -45,8 +45,8 @@ fn comment(old: &Description, new: &Description, hand_edited: Option<&str>) -> S
         }
         (path.clone(), text.into_bytes(), file.executable)
     });
-    let comparison = Baseline::committed(files)
-        .compared(&tree, &new.scope)
+    let comparison = Baseline::from_commit(files)
+        .compare_with_diffs(&tree, &new.scope)
         .unwrap();
     let report = Report::of(
         new,

@@ -10,7 +10,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::component::Cluster;
 use lurus_spec::plan::Plan;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 use lurus_spec::targets::local::Local;
 use lurus_spec::{Compiled, compile};
 
@@ -19,7 +19,7 @@ use crate::backend::shell::{FUNCTIONS, Shell};
 use crate::observe::Observer;
 use crate::observe::drift;
 use crate::observe::health::HealthReport;
-use crate::operations::rollout::{Extent, Options, Pass, Rollout};
+use crate::operations::rollout::{Options, Pass, Rollout, RolloutExtent};
 use crate::repo::change::Change;
 use crate::repo::commit::Checkout;
 use crate::repo::description::{self, Warnings};
@@ -79,14 +79,14 @@ impl Files {
     /// It does not pass every check.
     pub fn compile(&self, cluster: &Cluster) -> Result<Compiled, Refusal> {
         compile(cluster).map_err(|report| {
-            self.0.draw(&report);
+            self.0.print_findings(&report);
             Refusal::machine(format!("{} does not pass the checks", cluster.name.value))
         })
     }
 
     /// The same clusters with another folder for generated files.
-    pub fn at(&self, folder: Utf8PathBuf) -> Self {
-        Self(self.0.at(folder))
+    pub fn with_output_dir(&self, folder: Utf8PathBuf) -> Self {
+        Self(self.0.with_generated_dir(folder))
     }
 
     /// Writes the files of a cluster, and returns their folder.
@@ -104,14 +104,14 @@ impl Files {
     ///
     /// # Errors
     /// The machine refuses it.
-    pub fn fill_in(&self, compiled: &Compiled) -> Result<(), Refusal> {
+    pub fn create_secrets(&self, compiled: &Compiled) -> Result<(), Refusal> {
         let folder = self.0.generated.join(compiled.name.as_str());
         let workloads = compiled.plans.values().flat_map(|plan| &plan.workloads);
         let filled = || {
-            for provided in workloads.flat_map(|workload| &workload.provided) {
+            for provided in workloads.flat_map(|workload| &workload.provided_files) {
                 let store = folder.join("provided").join(provided.name.as_str());
                 if !store.exists() {
-                    certify(&store, &provided::names(&provided.content))?;
+                    certify(&store, &provided::required_names(&provided.content))?;
                 }
             }
             let mut scopes = secrets::Scope::all(compiled).into_iter();
@@ -147,7 +147,7 @@ impl Files {
             folder: workspace.generated.parent().unwrap_or(&workspace.root),
             prelude: format!(
                 "export PATH={}:$PATH\n{FUNCTIONS}{}",
-                quoted(&[tools.as_str()]),
+                shell_line(&[tools.as_str()]),
                 crate::system::remote::host_script(
                     &description.compiled[0].plans[On::Hosts.name()]
                 )
@@ -160,20 +160,20 @@ impl Files {
             plan: &plan_of(&description.compiled[0]),
             shell: &shell,
             images: &SavedImages::default(),
-            without: &[],
+            down_hosts: &[],
             timeout: None,
             skips_migrations: false,
             pass: &Pass::default(),
         };
         let options = Options {
-            on: On::Hosts,
+            target: On::Hosts,
             consent: Consent::GIVEN,
             waivers: Default::default(),
             checkout: Checkout::of(workspace, name),
-            from: None,
+            former_host: None,
             rolls_back: false,
             starts_empty: true,
-            extent: Extent::Full,
+            extent: RolloutExtent::Full,
         };
         rollout.run(&options, &plan_of).map_err(Refusal)
     }
@@ -182,23 +182,27 @@ impl Files {
     ///
     /// # Errors
     /// The cluster does not pass every check.
-    pub fn causes(&self, cluster: &Cluster, tools: &Utf8Path) -> Result<Vec<String>, Refusal> {
+    pub fn status_causes(
+        &self,
+        cluster: &Cluster,
+        tools: &Utf8Path,
+    ) -> Result<Vec<String>, Refusal> {
         let compiled = compile(cluster)
             .map_err(|_| Refusal::machine("it does not pass the checks".to_owned()))?;
         let plan = &compiled.plans[On::Hosts.name()];
         let shell = Shell {
-            prelude: format!("export PATH={}:$PATH\n", quoted(&[tools.as_str()])),
-            ..Shell::new(self.0.above_generated(), plan)
+            prelude: format!("export PATH={}:$PATH\n", shell_line(&[tools.as_str()])),
+            ..Shell::new(self.0.generated_parent(), plan)
         };
         let (mut observed, drift) =
             drift::find(&self.0, &compiled, On::Hosts, &shell).map_err(Refusal)?;
-        let vitals = HealthReport::ask(
+        let health_report = HealthReport::query(
             &Observer::new(plan, On::Hosts, &shell),
             &mut observed,
             Vec::new(),
         );
         let mut causes = drift.unreachable;
-        causes.extend(vitals.causes(&[&causes[..], &drift.findings].concat()));
+        causes.extend(health_report.causes(&[&causes[..], &drift.findings].concat()));
         causes.extend(
             drift
                 .findings
@@ -208,7 +212,7 @@ impl Files {
         Ok(causes
             .into_iter()
             .map(|one| one.message)
-            .chain(vitals.alerts())
+            .chain(health_report.alerts())
             .collect())
     }
 
@@ -216,14 +220,14 @@ impl Files {
     ///
     /// # Errors
     /// The machine refuses it.
-    pub fn certificate(folder: &Utf8Path, names: &[&str]) -> Result<(), Refusal> {
+    pub fn create_certificate(folder: &Utf8Path, names: &[&str]) -> Result<(), Refusal> {
         certify(folder, names).map_err(Refusal)
     }
 }
 
 fn certify(folder: &Utf8Path, names: &[&str]) -> Result<(), Failure> {
     fs::create_dir_all(folder)?;
-    provided::make(folder, names)
+    provided::create_self_signed(folder, names)
 }
 
 impl Refusal {

@@ -28,7 +28,7 @@ pub(super) fn cluster_of_changes(
         ([name], [DangerKey::Abandoned]) if name.parse::<Name>().is_ok() => Some(name.as_str()),
         _ => None,
     };
-    match described.map(Compiled::known_as).or(removed) {
+    match described.map(Compiled::deployed_name).or(removed) {
         Some(name) => Ok(Some(name.to_owned())),
         None => Err(Failure::Usage(
             "`--change` needs the name of one cluster of spec/: `--allow-danger=NAME`".to_owned(),
@@ -36,7 +36,7 @@ pub(super) fn cluster_of_changes(
     }
 }
 
-pub(super) fn record(
+pub(super) fn record_consent(
     workspace: &Workspace,
     arguments: &Arguments,
     endangered: &[ClusterDangers],
@@ -58,7 +58,7 @@ pub(super) fn record(
         }
         notes.extend(candidate.cautions.iter().cloned());
         files.extend(Consents::write(
-            &folder.join(&candidate.known_as),
+            &folder.join(&candidate.deployed_name),
             &terms,
             &candidate.causes,
             reason,
@@ -80,7 +80,7 @@ pub(super) fn record(
     Ok(text)
 }
 
-pub(super) fn withdraw(
+pub(super) fn withdraw_consent(
     workspace: &Workspace,
     description: &Description,
     consents: &Consents,
@@ -89,7 +89,7 @@ pub(super) fn withdraw(
     for file in description
         .compiled
         .iter()
-        .flat_map(|compiled_cluster| consents.obsolete(compiled_cluster))
+        .flat_map(|compiled_cluster| consents.obsolete_files(compiled_cluster))
     {
         fs::remove_file(&file)?;
         let file = workspace.display_path(&file);

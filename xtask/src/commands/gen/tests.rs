@@ -54,7 +54,8 @@ impl Fixture {
     fn refusal(&self, clusters: fn() -> Vec<Cluster>) -> String {
         let workspace = self.workspace(clusters);
         let description = description::compiled(&workspace, None, Warnings::Hidden).unwrap();
-        let foreseen = foresee(&workspace, &description, &description.tree(), None).unwrap();
+        let foreseen =
+            predict_write_effect(&workspace, &description, &description.tree(), None).unwrap();
         let WriteEffect::Danger(dangers) = foreseen.0 else {
             return String::new();
         };
@@ -83,7 +84,7 @@ fn examples_that_never_ran_go_in_one_command() {
     assert_eq!(place.r#gen(Vec::new, None), Verdict::Findings);
     let both = ["minimal", "recommended"];
     assert_eq!(place.r#gen(Vec::new, Some(&both[..1])), Verdict::Findings);
-    assert_eq!(place.r#gen(Vec::new, Some(&both)), Verdict::Fine);
+    assert_eq!(place.r#gen(Vec::new, Some(&both)), Verdict::Success);
     assert!(!both.iter().any(|name| place.generated.join(name).exists()));
 }
 
@@ -104,7 +105,7 @@ fn the_runbook_for_a_lost_site_gets_rid_of_a_storage_class() {
 
     assert_eq!(place.r#gen(|| vec![on_k3s()], None), Verdict::Findings);
     let verdict = place.r#gen(|| vec![on_k3s()], Some(&[allowed]));
-    assert_eq!(verdict, Verdict::Fine);
+    assert_eq!(verdict, Verdict::Success);
     assert!(!runbook().contains("storage_class"));
 }
 
@@ -152,7 +153,7 @@ fn a_renamed_cluster_finds_its_passwords() {
         &workspace,
         compiled,
         secrets::Scope::Deployed,
-        MissingPolicy::Named,
+        MissingPolicy::Report,
     );
     let store = place.read("store/.env").unwrap();
     assert!(store.contains(&format!("{name}={value}\n")), "{store}");
@@ -161,7 +162,7 @@ fn a_renamed_cluster_finds_its_passwords() {
 #[test]
 fn another_name_leaves_no_data_behind_unasked() {
     let place = Fixture::new();
-    assert_eq!(place.r#gen(SHOP, None), Verdict::Fine);
+    assert_eq!(place.r#gen(SHOP, None), Verdict::Success);
     let message = place.refusal(STORE);
     for expected in [
         "error: cluster shop is now called store and would start without its data\n",
@@ -177,7 +178,7 @@ fn another_name_leaves_no_data_behind_unasked() {
     assert_eq!(place.r#gen(STORE, None), Verdict::Findings);
     assert!(place.read("shop/settings.txt").is_some());
     // This is allowed if the new cluster is a different one.
-    assert_eq!(place.r#gen(STORE, Some(&["shop"])), Verdict::Fine);
+    assert_eq!(place.r#gen(STORE, Some(&["shop"])), Verdict::Success);
     assert!(place.read("shop/settings.txt").is_none());
 }
 
@@ -197,8 +198,8 @@ fn a_cluster_keeps_its_data_under_another_name() {
     let names = [&plan.cluster, &plan.folder].map(|name| name.as_str());
     assert_eq!(names, ["shop", "store"]);
     let mut old = Baseline::in_directory(&tree, &place.generated).unwrap();
-    assert!(follow(&mut old, &description)[0].keeps_name);
-    let changed = old.compared(&tree, &description.scope).unwrap();
+    assert!(apply_renames(&mut old, &description)[0].keeps_name);
+    let changed = old.compare_with_diffs(&tree, &description.scope).unwrap();
     for diff in &changed.diffs {
         let [before, after] = [&diff.before, &diff.after].map(|text| {
             let text = text.as_deref().unwrap_or_default();
@@ -222,7 +223,7 @@ fn a_cluster_keeps_its_data_under_another_name() {
         }
     }
 
-    assert_eq!(place.r#gen(STORE_FORMERLY_SHOP, None), Verdict::Fine);
+    assert_eq!(place.r#gen(STORE_FORMERLY_SHOP, None), Verdict::Success);
     let after = place.read("store/local/docker-compose.pg-ha.yml").unwrap();
     assert_eq!(before.replace("generated/shop/", "generated/store/"), after);
     for path in owned {

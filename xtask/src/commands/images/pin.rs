@@ -12,7 +12,7 @@ use crate::system::outcome::Failure;
 use crate::system::remote::map_limited;
 
 /// Registries limit the rate of requests.
-const AT_ONCE: usize = 4;
+const MAX_CONCURRENT_REQUESTS: usize = 4;
 
 pub(super) fn run(workspace: &Workspace, clusters: &[Compiled]) -> Result<(), Failure> {
     let file = PinFile::read(workspace)?;
@@ -22,9 +22,9 @@ pub(super) fn run(workspace: &Workspace, clusters: &[Compiled]) -> Result<(), Fa
     let entries: Vec<_> = entries
         .filter(|entry| sources.contains_key(&entry.image))
         .collect();
-    let answers = map_limited(AT_ONCE, &entries, |entry| {
+    let answers = map_limited(MAX_CONCURRENT_REQUESTS, &entries, |entry| {
         let each = sources[&entry.image].iter();
-        let each = each.map(|source| registry::pinned(&entry.image, source));
+        let each = each.map(|source| registry::pin_digest(&entry.image, source));
         let mut found = each.collect::<Result<BTreeSet<Image>, String>>()?;
         found.pop_first().filter(|_| found.is_empty()).ok_or_else(|| {
             "its registry and its mirrors have different digests; `skopeo copy --all` keeps them".to_owned()
@@ -53,7 +53,7 @@ fn sources(clusters: &[Compiled]) -> BTreeMap<&Image, BTreeSet<&Image>> {
             .workloads
             .iter()
             .flat_map(|workload| match &workload.build {
-                Some(build) => build.bases(),
+                Some(build) => build.base_images(),
                 None => vec![workload.image.clone()],
             });
         let pulled: BTreeSet<Image> = pulled.collect();

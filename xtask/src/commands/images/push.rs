@@ -12,7 +12,7 @@ use lurus_spec::plan::Build;
 use crate::backend::registry;
 use crate::repo::pin_file::{PATH, PinFile};
 use crate::repo::workspace::Workspace;
-use crate::system::images::REPRODUCIBLE;
+use crate::system::images::REPRODUCIBLE_BUILD_ENV;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
 use crate::system::terminal::eprint;
@@ -25,7 +25,7 @@ pub(super) fn run(
 ) -> Result<(), Failure> {
     let file = PinFile::read(workspace)?;
     let mut pins = BTreeMap::new();
-    for (name, (image, build)) in built(clusters) {
+    for (name, (image, build)) in built_images(clusters) {
         let known = file.entries.iter().find(|entry| entry.name == name);
         let pinned = match known.map(|entry| &entry.image) {
             Some(known)
@@ -42,7 +42,7 @@ pub(super) fn run(
 }
 
 /// The images with a Dockerfile that hosts run, by the names of their pins.
-fn built(clusters: &[Compiled]) -> BTreeMap<String, (&Image, &Build)> {
+fn built_images(clusters: &[Compiled]) -> BTreeMap<String, (&Image, &Build)> {
     let plans = clusters.iter().flat_map(|cluster| &cluster.plans);
     let deployed = plans.filter(|(target, _)| **target != On::Local.name());
     let workloads = deployed.flat_map(|(_, plan)| &plan.workloads);
@@ -89,7 +89,7 @@ fn push(image: &Image, build: &Build, platforms: &str) -> Result<Image, Failure>
     let failed =
         |why: String| Failure::Machine(format!("{PATH} was not changed, because {image} {why}"));
     if !docker
-        .envs(REPRODUCIBLE)
+        .envs(REPRODUCIBLE_BUILD_ENV)
         .stdin(Stdio::null())
         .status()?
         .success()
@@ -100,5 +100,5 @@ fn push(image: &Image, build: &Build, platforms: &str) -> Result<Image, Failure>
             image.location().0
         )));
     }
-    registry::pinned(image, image).map_err(|why| failed(format!("cannot be pinned: {why}")))
+    registry::pin_digest(image, image).map_err(|why| failed(format!("cannot be pinned: {why}")))
 }

@@ -4,12 +4,12 @@ use clap::Args;
 use serde_json::json;
 
 use crate::repo::workspace::Workspace;
-use crate::secrets::list::{Listed, State, list};
-use crate::secrets::{Scope, compiled};
+use crate::secrets::list::{ListedSecret, State, list};
+use crate::secrets::{Scope, compile_cluster};
 use crate::system::format::{Format, json_lines};
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::target::On;
-use crate::system::terminal::{columns, eprint, print};
+use crate::system::terminal::{align_columns, eprint, print};
 
 /// List a cluster's passwords, keys and tokens, without their values
 #[derive(Args)]
@@ -40,7 +40,7 @@ pub(super) fn run(
     arguments: &Arguments,
 ) -> Result<Verdict, Failure> {
     let on = arguments.on.name();
-    for compiled in &compiled(workspace, cluster)?.compiled {
+    for compiled in &compile_cluster(workspace, cluster)?.compiled {
         if !compiled.plans.contains_key(on) {
             return Err(Failure::Usage(format!(
                 "{cluster} is not described for {on}: name its target with `--on`"
@@ -51,7 +51,7 @@ pub(super) fn run(
         print(&match arguments.message_format {
             Format::Human => {
                 let rows: String = rows.map(|row| row.join("\t") + "\n").collect();
-                columns(&format!("NAME\tSTATE\tSOURCE\tOWNER\tPURPOSE\n{rows}"))
+                align_columns(&format!("NAME\tSTATE\tSOURCE\tOWNER\tPURPOSE\n{rows}"))
             }
             Format::Json => json_lines(rows.map(|[name, state, source, owner, purpose]| {
                 json!({"name": name, "state": state, "source": source, "owner": owner, "purpose": purpose})
@@ -63,10 +63,10 @@ pub(super) fn run(
             ));
         }
     }
-    Ok(Verdict::Fine)
+    Ok(Verdict::Success)
 }
 
-fn cells(listed: &Listed<'_>) -> [String; 5] {
+fn cells(listed: &ListedSecret<'_>) -> [String; 5] {
     let state = match listed.state {
         State::Set => "set",
         State::Missing => "missing",

@@ -2,11 +2,11 @@
 
 use clap::{Args, Subcommand};
 
-use super::named;
+use super::cluster_argument;
 use crate::repo::workspace::Workspace;
 use crate::run::Consent;
-use crate::secrets::sealed::{self, Conflicts};
-use crate::secrets::{compiled, set};
+use crate::secrets::sealed::{self, ConflictPolicy};
+use crate::secrets::{compile_cluster, set};
 use crate::system::outcome::{Failure, Verdict};
 
 #[derive(Subcommand)]
@@ -112,11 +112,11 @@ impl Verb {
 
     pub(super) fn run(&self, workspace: &Workspace) -> Result<Verdict, Failure> {
         let (verb, of) = self.parts();
-        let cluster = named(workspace, verb, of.cluster.as_deref())?;
+        let cluster = cluster_argument(workspace, verb, of.cluster.as_deref())?;
         let usage = |rest: &str| {
             Failure::Usage(format!("run `cargo xtask secrets {verb} {cluster} {rest}`"))
         };
-        for compiled in &compiled(workspace, cluster)?.compiled {
+        for compiled in &compile_cluster(workspace, cluster)?.compiled {
             match self {
                 Self::Seal {
                     ours,
@@ -126,9 +126,9 @@ impl Verb {
                     ..
                 } => {
                     let conflicts = match (ours, theirs) {
-                        (true, _) => Conflicts::Ours,
-                        (_, true) => Conflicts::Theirs,
-                        _ => Conflicts::Refused,
+                        (true, _) => ConflictPolicy::Ours,
+                        (_, true) => ConflictPolicy::Theirs,
+                        _ => ConflictPolicy::Refused,
                     };
                     sealed::seal(
                         workspace,
@@ -153,6 +153,6 @@ impl Verb {
                 }
             }
         }
-        Ok(Verdict::Fine)
+        Ok(Verdict::Success)
     }
 }

@@ -5,8 +5,8 @@ use lurus_spec::targets::k3s::secret_manifests;
 
 use crate::repo::workspace::Workspace;
 use crate::secrets::{
-    Scope, compiled, ensure_copied, ensure_deployed, ensure_same_secrets, record, sealed,
-    unfinished,
+    Scope, compile_cluster, ensure_copied, ensure_deployed, ensure_same_secrets,
+    record_fingerprint, sealed, unfinished_changes,
 };
 use crate::system::outcome::{Failure, Verdict};
 use crate::system::remote;
@@ -15,12 +15,12 @@ use crate::system::terminal::print;
 
 pub(super) fn run(workspace: &Workspace, cluster: &str) -> Result<Verdict, Failure> {
     let mut text = String::new();
-    for compiled in &compiled(workspace, cluster)?.compiled {
+    for compiled in &compile_cluster(workspace, cluster)?.compiled {
         let plan = compiled.plans.get(On::K3s.name());
         let plan =
             plan.ok_or_else(|| Failure::Usage(format!("{cluster} is not described for k3s")))?;
         sealed::open(workspace, compiled)?;
-        if let Some((name, command)) = unfinished(workspace, compiled, Scope::Deployed)?
+        if let Some((name, command)) = unfinished_changes(workspace, compiled, Scope::Deployed)?
             .into_iter()
             .next()
         {
@@ -42,15 +42,15 @@ pub(super) fn run(workspace: &Workspace, cluster: &str) -> Result<Verdict, Failu
                 )));
             }
             // What `kubectl` says about a file that it cannot read may contain a value.
-            let secret = remote::ask(&line).map_err(|_| {
+            let secret = remote::run_query(&line).map_err(|_| {
                 Failure::Machine(format!(
                     "`kubectl` is not installed, or cannot make a Secret of {display_path}"
                 ))
             })?;
             text += &format!("---\n{}\n", secret.trim_end());
         }
-        record(workspace, compiled)?;
+        record_fingerprint(workspace, compiled)?;
     }
     print(&text)?;
-    Ok(Verdict::Fine)
+    Ok(Verdict::Success)
 }

@@ -37,7 +37,7 @@ impl Termination {
     ///
     /// A launcher whose program is missing exits as a shell does: with 126 if the program cannot be run, and with 127 if it
     /// is not found (POSIX, `env`).
-    pub(super) fn cannot_run(&self) -> Option<&str> {
+    pub(super) fn launch_error(&self) -> Option<&str> {
         match self {
             Termination::Exited(status, said) if matches!(status.code(), Some(126 | 127)) => {
                 let mut lines = said.lines().map(str::trim);
@@ -64,9 +64,9 @@ pub(super) struct Validator {
     /// What that command reads from its standard input.
     pub(super) input: fn(&CheckPaths<'_>) -> Option<String>,
     /// For a program that has no check of its own: it is started, and stopped as soon as it prints this text.
-    pub(super) until: Option<&'static str>,
+    pub(super) ready_text: Option<&'static str>,
     /// Evaluates the end of the program; the error is the program's message.
-    pub(super) reads: fn(&Source, &Termination) -> Result<(), String>,
+    pub(super) evaluate: fn(&Source, &Termination) -> Result<(), String>,
 }
 
 /// What a program checks.
@@ -104,13 +104,13 @@ pub(super) struct CheckPaths<'a> {
 
 /// One check by one program.
 pub(super) struct Case<'a> {
-    pub(super) by: &'static Validator,
+    pub(super) validator: &'static Validator,
     /// The checked file or service, as the table shows it.
     pub(super) artifact: String,
     /// The checked file, or the file that contains the checked command.
     pub(super) file: Utf8PathBuf,
     /// The path of the checked file in the service's container.
-    pub(super) inside: Option<String>,
+    pub(super) container_path: Option<String>,
     /// The service that reads the file. Its image may run the check.
     pub(super) service: Option<&'a Service>,
 }

@@ -13,23 +13,23 @@ use super::locate::AvailablePrograms;
 use super::service::Service;
 
 /// The time limit of a check. Most take a second; the tests of a hundred alerts may take minutes on a small, busy machine.
-const LIMIT: Duration = Duration::from_secs(900);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(900);
 /// How often the state of a running program is checked.
-const GLANCE: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Runs a check. It fails if the program cannot be started, or does not end in time.
 pub(super) fn run(
     case: &Case,
     source: &Source,
-    places: &AvailablePrograms,
+    programs: &AvailablePrograms,
 ) -> Result<Termination, String> {
     static NUMBER: AtomicU32 = AtomicU32::new(0);
     let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-    let scratch = places.scratch().join(number.to_string());
+    let scratch = programs.scratch().join(number.to_string());
     let text = |error: std::io::Error| error.to_string();
     fs::create_dir(&scratch).map_err(text)?;
     let container = format!("lurus-verify-{}-{number}", std::process::id());
-    let mut command = command(case, source, places, &scratch, &container).map_err(text)?;
+    let mut command = command(case, source, programs, &scratch, &container).map_err(text)?;
     let words = scratch.join("words");
     let out = fs::File::create(&words).map_err(text)?.into_parts().0;
     let err = out.try_clone().map_err(text)?;
@@ -38,25 +38,25 @@ pub(super) fn run(
     let mut child = command
         .spawn()
         .map_err(|error| format!("cannot start {name}: {error}"))?;
-    let end = watch(&mut child, case.by.until, &words).map_err(text)?;
+    let end = wait_for_exit(&mut child, case.validator.ready_text, &words).map_err(text)?;
     if !matches!(end, Some(Termination::Exited(..))) {
         stop(&mut child, source, &container);
     }
     end.ok_or_else(|| {
         let words = fs::read_to_string(&words).unwrap_or_default();
-        format!("did not end within {} s\n{words}", LIMIT.as_secs())
+        format!("did not end within {} s\n{words}", CHECK_TIMEOUT.as_secs())
     })
 }
 
 /// Waits until the program ends; `None` if it does not end in time.
-fn watch(
+fn wait_for_exit(
     child: &mut Child,
     until: Option<&str>,
     output_file: &Utf8Path,
 ) -> Result<Option<Termination>, std::io::Error> {
     let read = || fs::read(output_file).map(|bytes| String::from_utf8_lossy_owned(bytes));
     let start = Instant::now();
-    while start.elapsed() < LIMIT {
+    while start.elapsed() < CHECK_TIMEOUT {
         if let Some(until) = until
             && read()?.contains(until)
         {
@@ -65,7 +65,7 @@ fn watch(
         if let Some(status) = child.try_wait()? {
             return Ok(Some(Termination::Exited(status, read()?)));
         }
-        std::thread::sleep(GLANCE);
+        std::thread::sleep(POLL_INTERVAL);
     }
     Ok(None)
 }
@@ -84,25 +84,28 @@ fn stop(child: &mut Child, source: &Source, container: &str) {
 fn command(
     case: &Case,
     source: &Source,
-    places: &AvailablePrograms,
+    programs: &AvailablePrograms,
     scratch: &Utf8Path,
     container: &str,
 ) -> Result<Command, std::io::Error> {
     let input = scratch.join("input");
     let (config, scratch) = match source {
-        Source::Image(_) => (case.inside.clone().unwrap_or_default(), "/tmp".into()),
+        Source::Image(_) => (
+            case.container_path.clone().unwrap_or_default(),
+            "/tmp".into(),
+        ),
         Source::Path => (case.file.to_string(), scratch.to_owned()),
     };
-    let setting = CheckPaths {
+    let paths = CheckPaths {
         case,
         config,
         scratch,
-        env_file: places.env_file(),
+        env_file: programs.env_file(),
     };
-    let words = (case.by.check_command)(&setting);
-    fs::write(&input, (case.by.input)(&setting).unwrap_or_default())?;
+    let words = (case.validator.check_command)(&paths);
+    fs::write(&input, (case.validator.input)(&paths).unwrap_or_default())?;
     let mut command = match (source, case.service) {
-        (Source::Image(image), Some(service)) => in_image(service, image, &words, container),
+        (Source::Image(image), Some(service)) => image_command(service, image, &words, container),
         (Source::Image(_) | Source::Path, service) => {
             let mut command = Command::new(&words[0]);
             command.args(&words[1..]);
@@ -115,7 +118,7 @@ fn command(
 }
 
 /// Runs the service's container as compose would, but with another command, without a network and read-only.
-fn in_image(service: &Service, image: &str, args: &[String], container: &str) -> Command {
+fn image_command(service: &Service, image: &str, args: &[String], container: &str) -> Command {
     let mut command = Command::new("docker");
     command.args(["run", "--rm", "-i", "--pull", "never", "--name", container]);
     command.args(["--network", "none", "--read-only", "--tmpfs", "/tmp"]);
@@ -127,7 +130,10 @@ fn in_image(service: &Service, image: &str, args: &[String], container: &str) ->
     // Some programs open the address that they will listen on, which belongs to the host and does not exist here.
     command.args(["--sysctl", "net.ipv4.ip_nonlocal_bind=1"]);
     for mount in &service.mounts {
-        command.arg(format!("--volume={}:{}:ro", mount.from, mount.to));
+        command.arg(format!(
+            "--volume={}:{}:ro",
+            mount.host_path, mount.container_path
+        ));
     }
     for (name, value) in &service.environment {
         command.arg(format!("--env={name}={value}"));

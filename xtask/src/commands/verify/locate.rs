@@ -99,38 +99,41 @@ impl AvailablePrograms {
             return Ok(Source::Image(service.image.clone()));
         }
         let missing = case
-            .by
+            .validator
             .programs
             .iter()
-            .find(|program| !self.on_path(program));
-        let judges_outside = !case.by.programs.is_empty() && missing.is_none();
+            .find(|program| !self.is_on_path(program));
+        let judges_outside = !case.validator.programs.is_empty() && missing.is_none();
         // A plugin of docker is not on the PATH itself.
-        if judges_outside && (case.by.programs != ["docker"] || self.has_compose) {
-            return match case.by.privileges {
+        if judges_outside && (case.validator.programs != ["docker"] || self.has_compose) {
+            return match case.validator.privileges {
                 Privileges::Root if !self.is_root => Err(ROOT.to_owned()),
                 Privileges::Any | Privileges::Root => Ok(Source::Path),
             };
         }
-        Err(self.instead(case))
+        Err(self.install_hint(case))
     }
 
     /// How to get a program for this case.
-    pub(super) fn instead(&self, case: &Case) -> String {
+    pub(super) fn install_hint(&self, case: &Case) -> String {
         let Some(service) = case.service else {
-            return case.by.install_hint.to_owned();
+            return case.validator.install_hint.to_owned();
         };
         let fetch = format!("`cargo xtask verify --fetch` for {}", service.image);
         let fetch = match &self.images {
             None => format!("{DOCKER}, then {fetch}"),
             Some(_) => fetch,
         };
-        if case.by.programs.is_empty() {
+        if case.validator.programs.is_empty() {
             return fetch;
         }
-        format!("{fetch}, or put {} on the PATH", case.by.install_hint)
+        format!(
+            "{fetch}, or put {} on the PATH",
+            case.validator.install_hint
+        )
     }
 
-    fn on_path(&self, program: &str) -> bool {
+    fn is_on_path(&self, program: &str) -> bool {
         self.path.iter().any(|dir| dir.join(program).is_file())
     }
 

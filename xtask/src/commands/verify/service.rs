@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use camino::{Utf8Path, Utf8PathBuf};
 use fs_err as fs;
 use lurus_spec::targets::compose::ComposeFile;
-use lurus_spec::targets::compose::programs::LINKED_CONFIG;
+use lurus_spec::targets::compose::programs::LINKED_CONFIG_PREFIX;
 
 use crate::system::outcome::Failure;
 
@@ -38,32 +38,36 @@ pub(super) struct Service {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Mount {
     /// On this machine, absolute.
-    pub(super) from: Utf8PathBuf,
+    pub(super) host_path: Utf8PathBuf,
     /// In the container.
-    pub(super) to: Utf8PathBuf,
+    pub(super) container_path: Utf8PathBuf,
     /// Whether the operator provides its files, so that they may be missing.
-    pub(super) provided: bool,
+    pub(super) is_provided: bool,
 }
 
 impl Project {
     pub(super) fn read(file: &Utf8Path) -> Result<Project, Failure> {
-        let text = crate::system::ports::unmoved(&fs::read_to_string(file)?);
-        let read = ComposeFile::read(&text)
+        let text = crate::system::ports::without_offset(&fs::read_to_string(file)?);
+        let read = ComposeFile::parse(&text)
             .map_err(|error| Failure::Machine(format!("{file} is not a compose file: {error}")))?;
         let folder = file.parent().unwrap_or(Utf8Path::new(""));
         let services = read.services.iter().map(|(name, service)| Service {
             file: file.to_owned(),
             name: name.clone(),
-            image: filled(service.image()),
+            image: with_placeholders(service.image()),
             dockerfile: service.0["build"]["context"]
                 .as_str()
                 .map(|context| folder.join(context).join("Dockerfile")),
             user: service.user().map(str::to_owned),
-            command: service.command().into_iter().map(filled).collect(),
+            command: service
+                .command()
+                .into_iter()
+                .map(with_placeholders)
+                .collect(),
             environment: service
                 .environment()
                 .into_iter()
-                .map(|(name, value)| (name.to_owned(), filled(value)))
+                .map(|(name, value)| (name.to_owned(), with_placeholders(value)))
                 .collect(),
             mounts: service
                 .mounts()
@@ -71,15 +75,15 @@ impl Project {
                 .filter_map(|mount| {
                     Some(Mount {
                         // A named volume is not a folder next to the file.
-                        from: folder.join(mount.from.strip_prefix("./")?),
+                        host_path: folder.join(mount.source.strip_prefix("./")?),
                         // A validator replaces the entrypoint, which would link the files into their place.
-                        to: mount
-                            .to
-                            .strip_prefix(LINKED_CONFIG)
+                        container_path: mount
+                            .target
+                            .strip_prefix(LINKED_CONFIG_PREFIX)
                             .filter(|to| to.starts_with("/etc/"))
-                            .unwrap_or(mount.to)
+                            .unwrap_or(mount.target)
                             .into(),
-                        provided: mount.provided,
+                        is_provided: mount.is_operator_provided,
                     })
                 })
                 .collect(),
@@ -118,19 +122,19 @@ impl Service {
     }
 
     /// The path on this machine for a path in the container; `None` if it is not in a generated folder.
-    pub(super) fn on_disk(&self, inside: &str) -> Option<Utf8PathBuf> {
+    pub(super) fn host_path(&self, inside: &str) -> Option<Utf8PathBuf> {
         let inside = Utf8Path::new(inside);
         self.mounts.iter().find_map(|mount| {
-            let rest = inside.strip_prefix(&mount.to).ok()?;
-            Some(mount.from.join(rest))
+            let rest = inside.strip_prefix(&mount.container_path).ok()?;
+            Some(mount.host_path.join(rest))
         })
     }
 
     /// A file of this name directly in a generated folder, as the container sees it.
-    pub(super) fn mounted(&self, name: &str) -> Option<String> {
+    pub(super) fn mounted_file(&self, name: &str) -> Option<String> {
         let mut mounts = self.mounts.iter();
-        let mount = mounts.find(|mount| mount.from.join(name).is_file())?;
-        Some(mount.to.join(name).into_string())
+        let mount = mounts.find(|mount| mount.host_path.join(name).is_file())?;
+        Some(mount.container_path.join(name).into_string())
     }
 }
 
@@ -172,7 +176,7 @@ fn pieces(text: &str) -> impl Iterator<Item = Piece<'_>> {
 }
 
 /// The text with made-up values.
-fn filled(text: &str) -> String {
+fn with_placeholders(text: &str) -> String {
     pieces(text)
         .map(|piece| match piece {
             Piece::Text(text) => text.to_owned(),
@@ -189,7 +193,7 @@ mod tests {
     #[test]
     fn variables_are_made_up_and_dollars_stay() {
         assert_eq!(
-            filled("\"nats://route:${PASSWORD:?run it}@nats-1\" $${HOME} é$"),
+            with_placeholders("\"nats://route:${PASSWORD:?run it}@nats-1\" $${HOME} é$"),
             "\"nats://route:made-up.PASSWORD@nats-1\" ${HOME} é$"
         );
     }
@@ -214,9 +218,12 @@ mod tests {
         assert_eq!(service.flag(&["-f"]), Some("/etc/a/a.conf"));
         assert_eq!(service.flag(&["--size"]), Some("3"));
         let config = dir.join("config/a.conf");
-        assert_eq!(service.on_disk("/etc/a/a.conf"), Some(config));
-        assert_eq!(service.on_disk("/data/x"), None);
-        assert_eq!(service.mounted("a.conf").as_deref(), Some("/etc/a/a.conf"));
+        assert_eq!(service.host_path("/etc/a/a.conf"), Some(config));
+        assert_eq!(service.host_path("/data/x"), None);
+        assert_eq!(
+            service.mounted_file("a.conf").as_deref(),
+            Some("/etc/a/a.conf")
+        );
         assert_eq!(service.mounts.len(), 1);
     }
 }

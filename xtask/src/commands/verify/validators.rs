@@ -60,8 +60,8 @@ const DEFAULTS: Validator = Validator {
     checks: Checks::Files(|_| false),
     check_command: |_| Vec::new(),
     input: |_| None,
-    until: None,
-    reads: |_, end| succeeded(end),
+    ready_text: None,
+    evaluate: |_, end| expect_success(end),
 };
 
 const COMPOSE: Validator = Validator {
@@ -76,7 +76,7 @@ const COMPOSE: Validator = Validator {
             .collect()
     },
     // Compose only warns about a variable that has no value.
-    reads: |_, end| expect_no_output(end),
+    evaluate: |_, end| expect_no_output(end),
     ..DEFAULTS
 };
 
@@ -120,8 +120,8 @@ const INVENTORY: Validator = Validator {
 impl Case<'_> {
     /// Cases with equal values have the same answer. Only tests of alerts have a value: they are slow, read only the
     /// files next to them, and are the same for every Prometheus of a cluster.
-    pub(super) fn same_answer(&self) -> Option<CacheKey> {
-        if self.by.label != prometheus::TESTS.label {
+    pub(super) fn cache_key(&self) -> Option<CacheKey> {
+        if self.validator.label != prometheus::TESTS.label {
             return None;
         }
         let mut files = BTreeMap::new();
@@ -144,16 +144,16 @@ pub(super) fn cases<'a>(
 ) -> Vec<Case<'a>> {
     let display_path = |file: &Utf8Path| file.strip_prefix(root).unwrap_or(file).to_string();
     let mut cases = Vec::new();
-    for by in &PROGRAMS {
-        let reads_of = match by.checks {
+    for validator in &PROGRAMS {
+        let reads_of = match validator.checks {
             Checks::Services(reads_of) => reads_of,
             Checks::Files(is_read) => {
                 for file in files.iter().filter(|file| is_read(file)) {
                     cases.push(Case {
-                        by,
+                        validator,
                         artifact: display_path(file),
                         file: file.clone(),
-                        inside: None,
+                        container_path: None,
                         service: None,
                     });
                 }
@@ -172,22 +172,22 @@ pub(super) fn cases<'a>(
                     )
                 }
                 Some(Subject::File(inside)) => {
-                    let Some(file) = service.on_disk(&inside) else {
+                    let Some(file) = service.host_path(&inside) else {
                         continue;
                     };
                     (display_path(&file), file, Some(inside))
                 }
             };
             cases.push(Case {
-                by,
+                validator,
                 artifact,
                 file,
-                inside,
+                container_path: inside,
                 service: Some(service),
             });
         }
     }
-    cases.sort_by(|a, b| (&a.artifact, a.by.label).cmp(&(&b.artifact, b.by.label)));
+    cases.sort_by(|a, b| (&a.artifact, a.validator.label).cmp(&(&b.artifact, b.validator.label)));
     cases
 }
 
@@ -196,8 +196,8 @@ fn to_strings<'a>(args: &'a [&'a str]) -> impl Iterator<Item = String> + 'a {
 }
 
 /// Accepts a program that exited with 0, whatever it printed.
-fn succeeded(end: &Termination) -> Result<(), String> {
-    match end {
+fn expect_success(termination: &Termination) -> Result<(), String> {
+    match termination {
         Termination::Printed => Ok(()),
         Termination::Exited(status, _) if status.success() => Ok(()),
         Termination::Exited(status, output) => Err(if output.trim().is_empty() {
@@ -209,19 +209,19 @@ fn succeeded(end: &Termination) -> Result<(), String> {
 }
 
 /// Accepts a program that exited with 0 and printed nothing.
-fn expect_no_output(end: &Termination) -> Result<(), String> {
-    succeeded(end)?;
-    match end {
+fn expect_no_output(termination: &Termination) -> Result<(), String> {
+    expect_success(termination)?;
+    match termination {
         Termination::Exited(_, said) if !said.trim().is_empty() => Err(said.trim().to_owned()),
         Termination::Exited(..) | Termination::Printed => Ok(()),
     }
 }
 
 /// Refuses a file because of these messages, if there are any.
-fn unless<'m>(complaints: impl Iterator<Item = &'m str>) -> Result<(), String> {
-    let complaints: Vec<&str> = complaints.collect();
-    match complaints.is_empty() {
+fn fail_on_errors<'m>(errors: impl Iterator<Item = &'m str>) -> Result<(), String> {
+    let errors: Vec<&str> = errors.collect();
+    match errors.is_empty() {
         true => Ok(()),
-        false => Err(complaints.join("\n")),
+        false => Err(errors.join("\n")),
     }
 }

@@ -13,15 +13,15 @@ use lurus_spec::file_tree::File;
 use lurus_spec::plan::{self, MemberAction, Plan};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::compose::{
-    ComposeFile, Container, ObservedContainer, digests, shortfalls,
+    ComposeFile, Container, ObservedContainer, not_ready_reasons, parse_digests,
 };
 use lurus_spec::targets::hosts::{Hosts, TaskProblem};
 
 use super::folder::Folder;
 use super::maintenance::out_of_service;
-use super::{Finding, Kind, On, abbreviate, rollout};
-use crate::observe::facts::{HostFacts, sums};
-use crate::step::Purpose;
+use super::{Finding, Kind, On, abbreviate, rollout_command};
+use crate::observe::facts::{HostFacts, parse_checksums};
+use crate::step::DowntimePurpose;
 use crate::system::remote::last_line;
 
 /// An engine, and what is committed for it.
@@ -32,24 +32,24 @@ pub(super) struct DockerHost<'c> {
     /// The services of its compose files.
     pub(super) project: ComposeFile,
     /// The system files of the host, by their paths there.
-    pub(super) system: BTreeMap<String, &'c File>,
+    pub(super) system_files: BTreeMap<String, &'c File>,
     /// The files that Compose alone does not put into effect, by their paths in the folder.
-    pub(super) reloaded: BTreeMap<&'c str, &'c File>,
+    pub(super) reloadable_files: BTreeMap<&'c str, &'c File>,
     /// The folder that is copied to the host.
     pub(super) folder: Folder,
 }
 
 /// States of a service that a new start would not fix.
-const AT_WORK: [&str; 5] = [
+const ACTIVE_STATES: [&str; 5] = [
     "starting",
     "unhealthy",
     "restarting",
     "running",
-    Container::UNANSWERED,
+    Container::HEALTH_TIMED_OUT,
 ];
 
 /// An application may crash once or twice while its stores start.
-const CRASHES: u64 = 3;
+const CRASH_THRESHOLD: u64 = 3;
 
 /// Which hints start members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,11 +70,16 @@ impl DockerHost<'_> {
         facts: &HostFacts,
     ) -> (Vec<Finding>, BTreeSet<String>) {
         let answer = |name: &str| facts.replies.get(name).unwrap_or(Err(""));
-        let unfinished = self.host.and_then(|host| unfinished(plan, host, facts));
+        let unfinished = self
+            .host
+            .and_then(|host| unfinished_rollout(plan, host, facts));
         let is_unfinished = unfinished.is_some();
         let mut findings = Vec::from_iter(unfinished);
-        let out = facts.out();
-        let pending = out.or(facts.marks.contains("reboot").then_some(Purpose::Reboot));
+        let out = facts.maintenance_reason();
+        let pending = out.or(facts
+            .marks
+            .contains("reboot")
+            .then_some(DowntimePurpose::Reboot));
         if let Some((host, purpose)) = self.host.zip(pending) {
             findings.push(out_of_service(plan, On::Hosts, host, purpose));
         }
@@ -89,9 +94,10 @@ impl DockerHost<'_> {
         let made = &facts.containers;
         let mut files = Files::Current;
         if let Some(host) = self.host {
-            findings.extend(self.folder.secrets(plan, host, facts));
+            findings.extend(self.folder.secret_drift(plan, host, facts));
             let drift = self.folder.drift(plan, host, facts);
-            if is_unfinished || facts.applied.is_some() || facts.folder != Hosts::folder(plan) {
+            if is_unfinished || facts.loaded_files.is_some() || facts.folder != Hosts::folder(plan)
+            {
                 files = Files::ForRollout;
             } else if drift.is_some() {
                 files = Files::Older;
@@ -100,8 +106,8 @@ impl DockerHost<'_> {
             if !is_unfinished {
                 findings.extend(unloaded::findings(plan, host, self, facts));
             }
-            let left_alone = facts.note("left-alone");
-            findings.extend(self.system(plan, host, answer("system"), left_alone));
+            let left_alone = facts.mark_text("left-alone");
+            findings.extend(self.system_drift(plan, host, answer("system"), left_alone));
             if facts.replies.get("described").is_some() {
                 findings.extend(firewall_drift(
                     plan,
@@ -110,11 +116,11 @@ impl DockerHost<'_> {
                     answer("described"),
                 ));
             }
-            findings.extend(tasks(plan, host, facts.replies.output("tasks")));
+            findings.extend(task_findings(plan, host, facts.replies.output("tasks")));
         }
-        findings.extend(self.members(plan, made, answer("services"), files));
+        findings.extend(self.member_findings(plan, made, answer("services"), files));
         match facts.replies.get("restarts") {
-            Some(Ok(counts)) => findings.extend(self.crashing(plan, made, counts)),
+            Some(Ok(counts)) => findings.extend(self.crashing_instances(plan, made, counts)),
             Some(Err(why)) => findings.push(self.unreachable_finding(why)),
             None => {}
         }
@@ -143,7 +149,7 @@ impl DockerHost<'_> {
     }
 
     /// The members that do not run as described.
-    fn members(
+    fn member_findings(
         &self,
         plan: &Plan,
         made: &[ObservedContainer],
@@ -153,20 +159,22 @@ impl DockerHost<'_> {
         let on = self.host.map(|host| format!(" on {host}"));
         let on = on.unwrap_or_default();
         let containers: Vec<Container> = made.iter().map(|made| made.container.clone()).collect();
-        let started = self.project.started();
+        let started = self.project.started_services();
         let started = started.map(|(name, service)| (name.as_str(), service.kind()));
-        let short = shortfalls(started, &containers);
-        let (stopped, at_work): (Vec<_>, Vec<_>) = short
+        let not_ready = not_ready_reasons(started, &containers);
+        let (stopped, at_work): (Vec<_>, Vec<_>) = not_ready
             .iter()
             .map(|(name, how)| (*name, how.as_str()))
-            .partition(|(_, how)| !AT_WORK.contains(how));
+            .partition(|(_, how)| !ACTIVE_STATES.contains(how));
         let stopped: Vec<&str> = stopped.into_iter().map(|(name, _)| name).collect();
-        let digests = services.map_or_default(digests);
+        let digests = services.map_or_default(parse_digests);
         // A member that is new is not in the older files of a host.
         let has_files = stopped.iter().all(|name| digests.contains_key(name));
         let start = match files {
-            Files::Older if has_files => self.up(plan, &stopped, Files::Current),
-            Files::Current | Files::Older | Files::ForRollout => self.up(plan, &stopped, files),
+            Files::Older if has_files => self.up_command(plan, &stopped, Files::Current),
+            Files::Current | Files::Older | Files::ForRollout => {
+                self.up_command(plan, &stopped, files)
+            }
         };
         let finding = |kind, message, fix_commands| Finding {
             subject: None,
@@ -175,16 +183,16 @@ impl DockerHost<'_> {
             fix_commands,
         };
         if containers.is_empty() && !stopped.is_empty() {
-            let here = match self.host {
+            let location = match self.host {
                 Some(_) => on,
                 None => " here; if it runs on its hosts, use `--on hosts`".to_owned(),
             };
-            let message = format!("nothing of {} runs{here}", plan.folder);
+            let message = format!("nothing of {} runs{location}", plan.folder);
             return vec![finding(Kind::NotReady, message, start)];
         }
         let mut findings = Vec::new();
         for name in &stopped {
-            let message = format!("{name}{on}: {}", short[name]);
+            let message = format!("{name}{on}: {}", not_ready[name]);
             // `stop` has also drained it, which Compose would not undo.
             let service = plan.members().find(|(group, one)| {
                 one.name.as_str() == *name
@@ -203,10 +211,10 @@ impl DockerHost<'_> {
         for (name, how) in at_work {
             let fix_commands = match how {
                 "starting" => Vec::new(),
-                _ => self.logs(plan, name),
+                _ => self.logs_command(plan, name),
             };
             let kind = match how {
-                Container::UNANSWERED => Kind::Unknown,
+                Container::HEALTH_TIMED_OUT => Kind::Unknown,
                 _ => Kind::NotReady,
             };
             findings.push(Finding {
@@ -217,7 +225,7 @@ impl DockerHost<'_> {
         if let Err(why) = services {
             let why = last_line(why).unwrap_or_default();
             let message = format!("compose cannot read the files{on}: {why}");
-            let fix_commands = self.host.map_or_default(|_| rollout(plan));
+            let fix_commands = self.host.map_or_default(|_| rollout_command(plan));
             findings.push(finding(Kind::Drifted, message, fix_commands));
         }
         let (mut older, mut others) = (Vec::new(), Vec::new());
@@ -229,10 +237,10 @@ impl DockerHost<'_> {
                 Some(_) if stopped.contains(&name) => {}
                 Some(service) => {
                     // A service may have several valid digests.
-                    let own = format!("{name} {}", made.service);
+                    let own = format!("{name} {}", made.service_digest);
                     let is_listed = services.is_ok_and(|all| all.lines().any(|line| line == own));
                     let digest = digests.get(name).copied().filter(|_| !is_listed);
-                    let differs = made.differs(service, digest);
+                    let differs = made.difference(service, digest);
                     older.extend(differs.map(|how| (name, format!("{name}{on} {how}"))));
                 }
             }
@@ -244,7 +252,7 @@ impl DockerHost<'_> {
         if replaced.any(|made| arguments.contains(&made.container.service.as_str())) {
             arguments.insert(0, "--force-recreate");
         }
-        let up = self.up(plan, &arguments, files);
+        let up = self.up_command(plan, &arguments, files);
         let older = older.into_iter().map(|(_, message)| message);
         let differs = older.chain(others);
         findings.extend(differs.map(|message| finding(Kind::Drifted, message, up.clone())));
@@ -252,12 +260,20 @@ impl DockerHost<'_> {
     }
 
     /// The instances of applications that look fine only because Docker has just restarted them once more. Stores have checks of their own.
-    fn crashing(&self, plan: &Plan, made: &[ObservedContainer], counts: &str) -> Vec<Finding> {
+    fn crashing_instances(
+        &self,
+        plan: &Plan,
+        made: &[ObservedContainer],
+        counts: &str,
+    ) -> Vec<Finding> {
         let on = self.host.map(|host| format!(" on {host}"));
         let on = on.unwrap_or_default();
         let findings = counts.lines().filter_map(|line| {
             let (id, count) = line.split_once(' ')?;
-            let count = count.parse().ok().filter(|count: &u64| *count >= CRASHES)?;
+            let count = count
+                .parse()
+                .ok()
+                .filter(|count: &u64| *count >= CRASH_THRESHOLD)?;
             let name = &made
                 .iter()
                 .find(|made| made.container.id == id)?
@@ -270,33 +286,33 @@ impl DockerHost<'_> {
                 message: format!(
                     "{name}{on}: has crashed {count} times, last in the past two minutes"
                 ),
-                fix_commands: self.logs(plan, name),
+                fix_commands: self.logs_command(plan, name),
             })
         });
         findings.collect()
     }
 
     /// What makes these members from the files, and removes those that are not described; without members, only the latter.
-    fn up(&self, plan: &Plan, members: &[&str], files: Files) -> Vec<String> {
+    fn up_command(&self, plan: &Plan, members: &[&str], files: Files) -> Vec<String> {
         let Some(host) = self.host else {
             // `up` removes nothing where there is nothing to start.
-            let does = match self.project.services.is_empty() {
+            let verb = match self.project.services.is_empty() {
                 true => "down",
                 false => "up",
             };
-            return vec![format!("cargo xtask {does} {}", plan.folder)];
+            return vec![format!("cargo xtask {verb} {}", plan.folder)];
         };
         if files != Files::Current {
-            return rollout(plan);
+            return rollout_command(plan);
         }
         vec![match members {
-            [] => Hosts::rest(plan, host),
-            _ => Hosts::exchange(plan, host, &members.join(" ")),
+            [] => Hosts::finish_change(plan, host),
+            _ => Hosts::up_removing_orphans(plan, host, &members.join(" ")),
         }]
     }
 
     /// What shows the end of a member's log.
-    fn logs(&self, plan: &Plan, name: &str) -> Vec<String> {
+    fn logs_command(&self, plan: &Plan, name: &str) -> Vec<String> {
         let on = match self.host {
             Some(_) => On::Hosts,
             None => On::Local,
@@ -308,7 +324,7 @@ impl DockerHost<'_> {
     }
 
     /// The system files that differ from the committed ones, but for those in whose place the host keeps its own.
-    fn system(
+    fn system_drift(
         &self,
         plan: &Plan,
         host: &str,
@@ -316,23 +332,23 @@ impl DockerHost<'_> {
         left_alone: &str,
     ) -> Vec<Finding> {
         let (Ok(text) | Err(text)) = answer;
-        let there = sums(text);
-        let differ = self.system.iter().filter(|(path, file)| {
-            there.get(path.as_str()) != Some(&file.digest().as_str())
+        let remote_digests = parse_checksums(text);
+        let differ = self.system_files.iter().filter(|(path, file)| {
+            remote_digests.get(path.as_str()) != Some(&file.digest().as_str())
                 && !left_alone.lines().any(|own| own == *path)
         });
         let findings = differ.map(|(path, _)| Finding {
             subject: None,
             kind: Kind::Drifted,
             message: format!("{path} on {host} differs from the committed one"),
-            fix_commands: rollout(plan),
+            fix_commands: rollout_command(plan),
         });
         findings.collect()
     }
 }
 
 /// A rollout that runs on a host, or that stopped before its end.
-fn unfinished(plan: &Plan, host: &str, facts: &HostFacts) -> Option<Finding> {
+fn unfinished_rollout(plan: &Plan, host: &str, facts: &HostFacts) -> Option<Finding> {
     let (message, fix_commands) = if !facts.lock.is_empty() {
         let (by, cluster) = (&facts.lock, &plan.folder);
         let message = format!(
@@ -340,9 +356,15 @@ fn unfinished(plan: &Plan, host: &str, facts: &HostFacts) -> Option<Finding> {
         );
         (message, Vec::new())
     } else if facts.marks.contains("pending") {
-        (format!("the set-up of {host} is unfinished"), rollout(plan))
+        (
+            format!("the set-up of {host} is unfinished"),
+            rollout_command(plan),
+        )
     } else if facts.marks.contains("before") || facts.marks.contains("first") {
-        (format!("a rollout on {host} is unfinished"), rollout(plan))
+        (
+            format!("a rollout on {host} is unfinished"),
+            rollout_command(plan),
+        )
     } else {
         return None;
     };
@@ -356,8 +378,8 @@ fn unfinished(plan: &Plan, host: &str, facts: &HostFacts) -> Option<Finding> {
 }
 
 /// The scheduled tasks of a host that failed or are paused.
-fn tasks(plan: &Plan, host: &str, answer: Result<&str, String>) -> Vec<Finding> {
-    let troubles = match answer {
+fn task_findings(plan: &Plan, host: &str, answer: Result<&str, String>) -> Vec<Finding> {
+    let problems = match answer {
         Ok(answer) => Hosts::task_problems(plan, answer).into_iter(),
         Err(why) => {
             let message = format!("cannot tell whether the tasks of {host} succeed: {why}");
@@ -370,8 +392,8 @@ fn tasks(plan: &Plan, host: &str, answer: Result<&str, String>) -> Vec<Finding> 
             }];
         }
     };
-    let findings = troubles.map(|(member, trouble)| {
-        let (kind, how, act) = match trouble {
+    let findings = problems.map(|(member, problem)| {
+        let (kind, how, act) = match problem {
             TaskProblem::Failed => (Kind::NotReady, "the last run failed", MemberAction::Logs),
             TaskProblem::Paused => (
                 Kind::Drifted,
@@ -409,11 +431,11 @@ fn firewall_drift(
                 return None;
             }
             let message = format!("the firewall of {host}: {}", abbreviate(&all));
-            (Kind::Drifted, message, rollout(plan))
+            (Kind::Drifted, message, rollout_command(plan))
         }
         (Err(why), _) if why.contains("No such file") => {
             let message = format!("{host} has not loaded its firewall rules");
-            (Kind::Drifted, message, rollout(plan))
+            (Kind::Drifted, message, rollout_command(plan))
         }
         (Err(why), _) | (Ok(_), Err(why)) => {
             let why = why.lines().next().unwrap_or_default();

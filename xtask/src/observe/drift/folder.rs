@@ -9,17 +9,17 @@ use fs_err as fs;
 use lurus_spec::file_tree::digest;
 use lurus_spec::plan::Plan;
 use lurus_spec::targets::CertificateHolder;
-use lurus_spec::targets::compose::FILLED;
+use lurus_spec::targets::compose::FILLED_SECRETS_DIR;
 use walkdir::WalkDir;
 
-use super::{Finding, Kind, abbreviate, rollout};
+use super::{Finding, Kind, abbreviate, rollout_command};
 use crate::observe::facts::HostFacts;
 use crate::system::outcome::Failure;
 use crate::system::stray_files::is_stray;
 
-const SECRETS: &str = ".env";
+const SECRETS_FILE: &str = ".env";
 /// `rollout` puts this file of the whole cluster beside those of each host.
-const SETTINGS: &str = "settings.txt";
+const SETTINGS_FILE: &str = "settings.txt";
 
 /// The folder that this clone has for a host.
 #[derive(Debug, Default)]
@@ -38,7 +38,7 @@ impl Folder {
             if entry.file_type().is_file() && !is_stray(entry.path()) {
                 let path = entry.path().strip_prefix(folder)?.display().to_string();
                 let bytes = fs::read(entry.path())?;
-                if path == SECRETS {
+                if path == SECRETS_FILE {
                     read.secrets = line_digests(&String::from_utf8_lossy(&bytes));
                 }
                 read.files.insert(path, digest(&bytes));
@@ -48,7 +48,7 @@ impl Folder {
     }
 
     /// The secrets and certificates that both sides have, with different contents.
-    pub(super) fn secrets(&self, plan: &Plan, host: &str, facts: &HostFacts) -> Vec<Finding> {
+    pub(super) fn secret_drift(&self, plan: &Plan, host: &str, facts: &HostFacts) -> Vec<Finding> {
         let cluster = &plan.folder;
         let fetch = format!("cargo xtask secrets fetch {cluster}");
         let mut findings = Vec::new();
@@ -86,26 +86,26 @@ impl Folder {
         findings
     }
 
-    /// The files that a rollout would add, replace or delete, without those that [`secrets`](Self::secrets) reports.
+    /// The files that a rollout would add, replace or delete, without those that [`secret_drift`](Self::secret_drift) reports.
     pub(super) fn drift(&self, plan: &Plan, host: &str, facts: &HostFacts) -> Option<Finding> {
-        let there = &facts.files;
+        let remote = &facts.files;
         let has_other_values = !conflicts(&self.secrets, &facts.secrets).is_empty();
         let mut others = conflicts(&self.files, &facts.files);
         others.retain(|path| is_certificate(path));
-        let changed = self.files.iter().filter(|(path, here)| {
+        let changed = self.files.iter().filter(|(path, local)| {
             let is_reported = others.contains(&path.as_str())
-                || ((*path == SECRETS || path.starts_with(FILLED)) && has_other_values)
+                || ((*path == SECRETS_FILE || path.starts_with(FILLED_SECRETS_DIR)) && has_other_values)
                 // It follows from the certificates.
-                || (path.ends_with(CertificateHolder::ENDS) && !others.is_empty());
-            there.get(path.as_str()) != Some(*here) && !is_reported
+                || (path.ends_with(CertificateHolder::EXPIRY_FILE) && !others.is_empty());
+            remote.get(path.as_str()) != Some(*local) && !is_reported
         });
-        let brought = facts.note("brought").lines();
-        let brought = brought.map(|path| path.trim_start_matches("./"));
-        let stale = brought.filter(|path| {
+        let deployed_files = facts.mark_text("brought").lines();
+        let deployed_files = deployed_files.map(|path| path.trim_start_matches("./"));
+        let stale = deployed_files.filter(|path| {
             // A clone without secrets can compare all other files.
-            let is_private = *path == SECRETS || path.starts_with("provided/");
-            let is_wanted = self.files.contains_key(*path) || *path == SETTINGS;
-            there.contains_key(*path) && !is_wanted && !is_private
+            let is_private = *path == SECRETS_FILE || path.starts_with("provided/");
+            let is_wanted = self.files.contains_key(*path) || *path == SETTINGS_FILE;
+            remote.contains_key(*path) && !is_wanted && !is_private
         });
         let differ: BTreeSet<&str> = stale.chain(changed.map(|(path, _)| &**path)).collect();
         let differ = Vec::from_iter(differ);
@@ -116,24 +116,24 @@ impl Folder {
                 "files on {host} differ from the committed ones: {}",
                 abbreviate(&differ)
             ),
-            fix_commands: rollout(plan),
+            fix_commands: rollout_command(plan),
         })
     }
 }
 
 fn is_certificate(path: &str) -> bool {
     path.starts_with("provided/")
-        && !path.starts_with(FILLED)
-        && !path.ends_with(CertificateHolder::ENDS)
+        && !path.starts_with(FILLED_SECRETS_DIR)
+        && !path.ends_with(CertificateHolder::EXPIRY_FILE)
 }
 
 /// The names that have one digest here and another on the host.
 fn conflicts<'h>(
-    here: &'h BTreeMap<String, String>,
-    there: &BTreeMap<String, String>,
+    local: &'h BTreeMap<String, String>,
+    remote: &BTreeMap<String, String>,
 ) -> Vec<&'h str> {
-    let here = here.iter().map(|(name, sum)| (name.as_str(), sum));
-    let other = here.filter(|(name, sum)| there.get(*name).is_some_and(|there| there != *sum));
+    let local = local.iter().map(|(name, sum)| (name.as_str(), sum));
+    let other = local.filter(|(name, sum)| remote.get(*name).is_some_and(|remote| remote != *sum));
     other.map(|(name, _)| name).collect()
 }
 

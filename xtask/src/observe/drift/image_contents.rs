@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use lurus_spec::plan::Plan;
 
-use super::{Finding, Kind, abbreviate, rollout};
+use super::{Finding, Kind, abbreviate, rollout_command};
 use crate::observe::hosts::Observed;
 use crate::system::remote::last_line;
 
@@ -17,26 +17,28 @@ pub(super) fn compare(plan: &Plan, observed: &Observed) -> Vec<Finding> {
     }
     let lines = hosts().filter_map(|facts| facts.replies.output("contents").ok());
     let lines = lines.flat_map(str::lines);
-    let findings = mixed(lines).into_iter().filter_map(|(image, members)| {
-        let workload = plan
-            .workloads
-            .iter()
-            .find(|it| it.image.to_string() == image)?;
-        let pin = match workload.build {
-            Some(_) => "--push REGISTRY/PATH",
-            None => "--pin",
-        };
-        let pin = vec![
-            format!("cargo xtask images {pin}"),
-            "cargo xtask gen".to_owned(),
-        ];
-        Some(Finding {
-            subject: None,
-            kind: Kind::Drifted,
-            message: format!("{image} has different contents in {members}"),
-            fix_commands: [pin, rollout(plan)].concat(),
-        })
-    });
+    let findings = inconsistent_images(lines)
+        .into_iter()
+        .filter_map(|(image, members)| {
+            let workload = plan
+                .workloads
+                .iter()
+                .find(|it| it.image.to_string() == image)?;
+            let pin = match workload.build {
+                Some(_) => "--push REGISTRY/PATH",
+                None => "--pin",
+            };
+            let pin = vec![
+                format!("cargo xtask images {pin}"),
+                "cargo xtask gen".to_owned(),
+            ];
+            Some(Finding {
+                subject: None,
+                kind: Kind::Drifted,
+                message: format!("{image} has different contents in {members}"),
+                fix_commands: [pin, rollout_command(plan)].concat(),
+            })
+        });
     let unknown = observed.hosts.iter().filter_map(|(host, facts)| {
         let why = last_line(facts.replies.get("contents")?.err()?).unwrap_or("no answer");
         facts.docker_error.is_none().then(|| Finding {
@@ -50,7 +52,7 @@ pub(super) fn compare(plan: &Plan, observed: &Observed) -> Vec<Finding> {
 }
 
 /// Each such image, with its members by content. The lines are those of `contents` in `host.sh`.
-fn mixed<'l>(lines: impl Iterator<Item = &'l str>) -> Vec<(&'l str, String)> {
+fn inconsistent_images<'l>(lines: impl Iterator<Item = &'l str>) -> Vec<(&'l str, String)> {
     let mut images = BTreeMap::<_, Vec<_>>::new();
     for line in lines {
         let fields = Vec::from_iter(line.split_whitespace());
@@ -79,7 +81,8 @@ mod tests {
 
     #[test]
     fn separate_builds_are_compared_by_their_packages() {
-        let differs = |other| !mixed(["pg-1 pg:1 amd64 a 7", other].into_iter()).is_empty();
+        let differs =
+            |other| !inconsistent_images(["pg-1 pg:1 amd64 a 7", other].into_iter()).is_empty();
         assert!(!differs("pg-2 pg:1 amd64 b 7"));
         assert!(differs("pg-2 pg:1 amd64 b 8"));
         assert!(!differs("pg-2 pg:1 amd64 a "));
@@ -97,6 +100,6 @@ mod tests {
             "web-3 web:2 amd64 f",
         ];
         let expected = ("pg:1", "pg-1, pg-3 than in pg-2".to_owned());
-        assert_eq!(mixed(lines.into_iter()), [expected]);
+        assert_eq!(inconsistent_images(lines.into_iter()), [expected]);
     }
 }

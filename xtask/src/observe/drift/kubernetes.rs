@@ -18,13 +18,15 @@ use lurus_spec::Compiled;
 use lurus_spec::plan::{self, Member, MemberAction, Plan, Platform as _, Workload};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::k3s::deployment::number_pods;
-use lurus_spec::targets::k3s::manifests::{applied_together, group_manifests, joined_manifests};
+use lurus_spec::targets::k3s::manifests::{group_manifests, joined_manifests, manifest_bundle};
 use lurus_spec::targets::k3s::state::kubectl_diff;
-use lurus_spec::targets::k3s::{K3s, Objects, ProvidedSecret, listed, objects, versions};
+use lurus_spec::targets::k3s::{
+    K3s, Objects, ProvidedSecret, parse_diff, parse_object_list, parse_objects,
+};
 use serde_json::Value;
 
-use self::field::{added, differences};
-use self::pod::{NextStep, holds, runs, shortfall};
+use self::field::{added_fields, differences};
+use self::pod::{NextStep, is_condition_true, is_running, unready_reason};
 use super::{Finding, Kind, RunQuery, abbreviate};
 use crate::system::outcome::Failure;
 use crate::system::remote;
@@ -43,18 +45,18 @@ struct Manifest {
     /// Its files, below `generated/`.
     files: Vec<String>,
     /// What asks Kubernetes for its differences.
-    line: String,
+    diff_command: String,
     objects: Objects,
 }
 
 /// How many manifests Kubernetes compares at the same time. More of them only wait for each other, until none is answered in time.
-const AT_ONCE: usize = 4;
+const MAX_CONCURRENT_DIFFS: usize = 4;
 
 /// The annotation of every object that `kubectl apply` has made.
-const APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+const APPLIED_ANNOTATION: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// The label with the name of an object's group.
-const GROUP: &str = "app.kubernetes.io/name";
+const GROUP_LABEL: &str = "app.kubernetes.io/name";
 
 impl<'c> Cluster<'c> {
     /// Reads the manifests. `generated` is the folder of generated files.
@@ -67,10 +69,12 @@ impl<'c> Cluster<'c> {
         let mut manifests = Vec::new();
         for (path, file) in compiled.tree.iter() {
             let path = path.as_str();
-            let own = path.strip_prefix(folder.as_str());
+            let relative_path = path.strip_prefix(folder.as_str());
             // K3S itself applies what its hosts have.
-            let is_manifest = |own: &&str| own.ends_with(".yaml") && !own.starts_with("bootstrap/");
-            let Some(own) = own.filter(is_manifest) else {
+            let is_manifest = |relative_path: &&str| {
+                relative_path.ends_with(".yaml") && !relative_path.starts_with("bootstrap/")
+            };
+            let Some(relative_path) = relative_path.filter(is_manifest) else {
                 continue;
             };
             let config_maps = match group_manifests(path) {
@@ -80,15 +84,15 @@ impl<'c> Cluster<'c> {
             };
             let config_maps = config_maps.map(|file| file.text.as_str());
             let text = joined_manifests(config_maps, Some(&file.text));
-            let files = applied_together(&compiled.tree, path);
+            let files = manifest_bundle(&compiled.tree, path);
             let on_disk = files.iter().map(|file| generated.join(file).into_string());
-            let line = kubectl_diff(&Vec::from_iter(on_disk));
-            let objects = objects(&text.unwrap_or_default());
+            let diff_command = kubectl_diff(&Vec::from_iter(on_disk));
+            let objects = parse_objects(&text.unwrap_or_default());
             let objects = objects.map_err(|why| Failure::Machine(format!("{path}: {why}")))?;
             manifests.extend(objects.map(|objects| Manifest {
-                path: own.to_owned(),
+                path: relative_path.to_owned(),
                 files,
-                line,
+                diff_command,
                 objects,
             }));
         }
@@ -104,7 +108,7 @@ impl<'c> Cluster<'c> {
     }
 
     /// The number of its members.
-    pub(super) fn size(&self) -> usize {
+    pub(super) fn member_count(&self) -> usize {
         self.services().map(|group| group.members.len()).sum()
     }
 
@@ -114,36 +118,38 @@ impl<'c> Cluster<'c> {
     }
 
     /// What differs, and which members run.
-    pub(super) fn compare(&self, ask: &RunQuery<'_>) -> (Vec<Finding>, BTreeSet<String>) {
-        let answer = ask(&K3s::state(self.plan));
-        let mut there = match answer.and_then(|answer| listed(&answer)) {
-            Ok(there) => there,
+    pub(super) fn compare(&self, run_query: &RunQuery<'_>) -> (Vec<Finding>, BTreeSet<String>) {
+        let answer = run_query(&K3s::state_command(self.plan));
+        let mut live = match answer.and_then(|answer| parse_object_list(&answer)) {
+            Ok(live) => live,
             Err(why) => return (vec![unreachable_finding(&why)], BTreeSet::new()),
         };
-        number_pods(self.plan, &mut there);
-        if !there.iter().any(|object| self.is_applied(object)) {
+        number_pods(self.plan, &mut live);
+        if !live.iter().any(|object| self.is_applied(object)) {
             return (vec![self.not_deployed()], BTreeSet::new());
         }
-        let (mut findings, running) = self.members(&there);
-        findings.extend(self.tasks(&there));
-        findings.extend(self.migrations(&there));
-        findings.extend(self.releases(&there));
-        findings.extend(self.certificates(ask));
-        findings.extend(self.schedules(&there));
-        let compared = remote::map_limited(AT_ONCE, &self.manifests, |manifest| {
-            let answer = ask(&manifest.line);
-            match answer.and_then(|answer| versions(&answer)) {
-                Ok(versions) => self.changes(manifest, &versions, &there),
-                Err(why) => vec![self.refused(manifest, &why, &there)],
+        let (mut findings, running) = self.members(&live);
+        findings.extend(self.task_findings(&live));
+        findings.extend(self.migrations(&live));
+        findings.extend(self.unfinished_releases(&live));
+        findings.extend(self.missing_certificates(run_query));
+        findings.extend(self.schedule_findings(&live));
+        let compared = remote::map_limited(MAX_CONCURRENT_DIFFS, &self.manifests, |manifest| {
+            let answer = run_query(&manifest.diff_command);
+            match answer.and_then(|answer| parse_diff(&answer)) {
+                Ok(versions) => self.changes(manifest, &versions, &live),
+                Err(why) => vec![self.refused_finding(manifest, &why, &live)],
             }
         });
         let mut compared: Vec<Finding> = compared.into_iter().flatten().collect();
         // What ends several of them is printed once.
         compared.sort_by_cached_key(|finding| finding.fix_commands.clone());
         findings.extend(compared);
-        let secrets = remote::map_limited(AT_ONCE, &self.secrets, |provided| secret(provided, ask));
+        let secrets = remote::map_limited(MAX_CONCURRENT_DIFFS, &self.secrets, |provided| {
+            secret_drift(provided, run_query)
+        });
         findings.extend(secrets.into_iter().flatten());
-        findings.extend(self.orphaned(&there));
+        findings.extend(self.orphaned_objects(&live));
         (findings, running)
     }
 
@@ -162,84 +168,89 @@ impl<'c> Cluster<'c> {
     }
 
     /// The members that are not ready, and the names of those that run.
-    fn members(&self, there: &[Value]) -> (Vec<Finding>, BTreeSet<String>) {
+    fn members(&self, live: &[Value]) -> (Vec<Finding>, BTreeSet<String>) {
         let mut pods: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
-        for object in there.iter().filter(|object| object["kind"] == "Pod") {
-            if let Some(member) = K3s::member(self.plan, object) {
+        for object in live.iter().filter(|object| object["kind"] == "Pod") {
+            if let Some(member) = K3s::member_of_pod(self.plan, object) {
                 pods.entry(member.name.as_str()).or_default().push(object);
             }
         }
         let running = pods
             .iter()
-            .filter(|(_, own)| own.iter().any(|pod| runs(pod)));
+            .filter(|(_, own)| own.iter().any(|pod| is_running(pod)));
         let running = running.map(|(name, _)| (*name).to_owned()).collect();
         let members = self.services().flat_map(|group| {
             let members = group.members.iter();
             members.map(move |member| (group, member))
         });
         let findings = members.filter_map(|(group, member)| match pods.get(member.name.as_str()) {
-            Some(own) => self.short(member, own),
+            Some(own) => self.unready_finding(member, own),
             None => Some(Finding {
                 subject: None,
                 kind: Kind::NotReady,
                 message: format!("{}: not created", member.name),
-                fix_commands: self.creates(group, there),
+                fix_commands: self.create_pods_command(group, live),
             }),
         });
         (findings.collect(), running)
     }
 
     /// The finding for a member without a ready pod. While one replaces the other, it has two.
-    fn short(&self, member: &Member, pods: &[&Value]) -> Option<Finding> {
-        let short: Option<Vec<_>> = pods.iter().map(|pod| shortfall(pod)).collect();
-        let (pod, short) = (pods.last()?, short?.pop()?);
+    fn unready_finding(&self, member: &Member, pods: &[&Value]) -> Option<Finding> {
+        let unready_reasons: Option<Vec<_>> = pods.iter().map(|pod| unready_reason(pod)).collect();
+        let (pod, unready_reasons) = (pods.last()?, unready_reasons?.pop()?);
         let act = |act: MemberAction| K3s.command(self.plan, member, &act);
-        let command = match short.then {
+        let command = match unready_reasons.next_step {
             NextStep::Wait => None,
             NextStep::Logs => act(MemberAction::Logs),
             NextStep::Start => act(MemberAction::Start),
-            NextStep::Describe => Some(typed("describe", pod)),
+            NextStep::Describe => Some(kubectl_command("describe", pod)),
         };
         let host = pod["spec"]["nodeName"].as_str();
         let on = host.map_or_default(|host| format!(" on {host}"));
         Some(Finding {
             subject: None,
             kind: Kind::NotReady,
-            message: format!("{}{on}: {}", member.name, short.detail),
+            message: format!("{}{on}: {}", member.name, unready_reasons.detail),
             fix_commands: lines(command),
         })
     }
 
     /// What creates the missing pods of a group, or shows why Kubernetes does not, although it should.
-    fn creates(&self, group: &Workload, there: &[Value]) -> Vec<String> {
-        let controllers = there.iter().filter(|object| {
+    fn create_pods_command(&self, group: &Workload, live: &[Value]) -> Vec<String> {
+        let controllers = live.iter().filter(|object| {
             let kind = object["kind"].as_str().unwrap_or_default();
             ["DaemonSet", "Deployment", "StatefulSet"].contains(&kind)
-                && object["metadata"]["labels"][GROUP] == group.name.as_str()
+                && object["metadata"]["labels"][GROUP_LABEL] == group.name.as_str()
         });
         let controllers: Vec<&Value> = controllers.collect();
         let is_whole = controllers.iter().all(|known| {
-            let described = self.described(known);
+            let described = self.described_object(known);
             described.is_some_and(|one| one["spec"]["replicas"] == known["spec"]["replicas"])
         });
         if controllers.is_empty() || !is_whole {
-            return vec![self.apply(there)];
+            return vec![self.apply_command(live)];
         }
-        let describe = controllers.iter().map(|known| typed("describe", known));
+        let describe = controllers
+            .iter()
+            .map(|known| kubectl_command("describe", known));
         describe.collect()
     }
 
     /// The tasks that have not done their work.
-    fn tasks(&self, there: &[Value]) -> Vec<Finding> {
-        let jobs = there.iter().filter(|object| object["kind"] == "Job");
+    fn task_findings(&self, live: &[Value]) -> Vec<Finding> {
+        let jobs = live.iter().filter(|object| object["kind"] == "Job");
         let findings = jobs.filter_map(|job| {
-            self.described(job)?;
-            let group = &job["metadata"]["labels"][GROUP];
+            self.described_object(job)?;
+            let group = &job["metadata"]["labels"][GROUP_LABEL];
             let mut groups = self.plan.workloads.iter();
             let group = groups.find(|known| *group == known.name.as_str())?;
-            let (how, act) = match (holds(job, "Complete"), holds(job, "Failed")) {
+            let (how, act) = match (
+                is_condition_true(job, "Complete"),
+                is_condition_true(job, "Failed"),
+            ) {
                 (true, _) => return None,
-                (false, true) => ("failed", MemberAction::Repeat),
+                (false, true) => ("failed", MemberAction::Rerun),
                 (false, false) => ("has not finished", MemberAction::Logs),
             };
             Some(Finding {
@@ -253,16 +264,18 @@ impl<'c> Cluster<'c> {
     }
 
     /// The scheduled tasks whose last run failed, that are paused, or that wait for a run on a lost host.
-    fn schedules(&self, there: &[Value]) -> Vec<Finding> {
+    fn schedule_findings(&self, live: &[Value]) -> Vec<Finding> {
         let mut findings = Vec::new();
         for group in &self.plan.workloads {
             let (plan::Kind::Scheduled(_), Some(member)) = (&group.kind, group.members.first())
             else {
                 continue;
             };
-            let own = |kind: &'static str| {
-                let own = there.iter().filter(move |object| object["kind"] == kind);
-                own.filter(|object| object["metadata"]["labels"][GROUP] == group.name.as_str())
+            let of_kind = |kind: &'static str| {
+                let of_kind = live.iter().filter(move |object| object["kind"] == kind);
+                of_kind.filter(|object| {
+                    object["metadata"]["labels"][GROUP_LABEL] == group.name.as_str()
+                })
             };
             let command = |act: MemberAction| K3s.command(self.plan, member, &act);
             let mut find = |kind: Kind, how: &str, command: Option<String>| {
@@ -273,15 +286,17 @@ impl<'c> Cluster<'c> {
                     fix_commands: lines(command),
                 });
             };
-            let last = own("Job").max_by_key(|job| job["metadata"]["creationTimestamp"].as_str());
-            if last.is_some_and(|job| holds(job, "Failed")) {
+            let last =
+                of_kind("Job").max_by_key(|job| job["metadata"]["creationTimestamp"].as_str());
+            if last.is_some_and(|job| is_condition_true(job, "Failed")) {
                 find(
                     Kind::NotReady,
                     "the last run failed",
                     command(MemberAction::Logs),
                 );
             }
-            for pod in own("Pod").filter(|pod| !pod["metadata"]["deletionTimestamp"].is_null()) {
+            for pod in of_kind("Pod").filter(|pod| !pod["metadata"]["deletionTimestamp"].is_null())
+            {
                 let host = pod["spec"]["nodeName"].as_str().unwrap_or("HOST");
                 let how = format!(
                     "no run starts until the one on {host} has finished; if {host} is lost, make sure that it is powered off, then mark it out of service"
@@ -289,10 +304,10 @@ impl<'c> Cluster<'c> {
                 find(
                     Kind::NotReady,
                     &how,
-                    Some(K3s::give_up(self.plan, group, host)),
+                    Some(K3s::abandon_runs_commands(self.plan, group, host)),
                 );
             }
-            if own("CronJob").any(|schedule| schedule["spec"]["suspend"] == true) {
+            if of_kind("CronJob").any(|schedule| schedule["spec"]["suspend"] == true) {
                 find(
                     Kind::Drifted,
                     "the schedule is paused",
@@ -308,16 +323,16 @@ impl<'c> Cluster<'c> {
         &self,
         manifest: &Manifest,
         versions: &[[Value; 2]],
-        there: &[Value],
+        live: &[Value],
     ) -> Vec<Finding> {
-        let mut findings = changed(versions, &self.apply(there));
+        let mut findings = changed_objects(versions, &self.apply_command(live));
         for described in manifest.objects.values() {
             let after = versions.iter().map(|[_, after]| after);
-            let mut known = after.chain(there);
+            let mut known = after.chain(live);
             let Some(known) = known.find(|known| key(known) == key(described)) else {
                 continue;
             };
-            let added = added(described, known);
+            let added = added_fields(described, known);
             if !added.is_empty() {
                 findings.push(Finding {
                     subject: None,
@@ -327,7 +342,7 @@ impl<'c> Cluster<'c> {
                         title(known),
                         abbreviate(&added)
                     ),
-                    fix_commands: vec![typed("edit", known)],
+                    fix_commands: vec![kubectl_command("edit", known)],
                 });
             }
         }
@@ -336,7 +351,7 @@ impl<'c> Cluster<'c> {
 
     /// The finding for a manifest that Kubernetes does not compare. Some settings of an object cannot change, as in `The
     /// StatefulSet "a" is invalid: spec: Forbidden: …`.
-    fn refused(&self, manifest: &Manifest, why: &str, there: &[Value]) -> Finding {
+    fn refused_finding(&self, manifest: &Manifest, why: &str, live: &[Value]) -> Finding {
         let refused = why.split_once("\" is invalid: ").and_then(|(object, why)| {
             let (_, name) = object.rsplit_once('"')?;
             let mut objects = manifest.objects.values();
@@ -358,10 +373,10 @@ impl<'c> Cluster<'c> {
                 )],
             };
         };
-        let mut known = there.iter().filter(|known| key(known) == key(object));
+        let mut known = live.iter().filter(|known| key(known) == key(object));
         let is_same = known.all(|known| known["spec"]["selector"] == object["spec"]["selector"]);
-        let delete = typed("delete", object);
-        let apply = self.apply(there);
+        let delete = kubectl_command("delete", object);
+        let apply = self.apply_command(live);
         Finding {
             subject: None,
             kind: Kind::Drifted,
@@ -378,21 +393,24 @@ impl<'c> Cluster<'c> {
 
     /// The objects that were applied and are not described. A task that has ended does nothing any more, and an earlier migration
     /// stays unless it has failed: it may still run, and a revert needs its result.
-    fn orphaned(&self, there: &[Value]) -> Vec<Finding> {
-        let left = there.iter().filter(|object| {
-            let has_ended = object["kind"] == "Job" && holds(object, "Complete");
-            let is_record = self.migrated_by(object).is_some()
-                && (!holds(object, "Failed") || progress::is_skipped(object));
-            self.is_applied(object) && !has_ended && !is_record && self.described(object).is_none()
+    fn orphaned_objects(&self, live: &[Value]) -> Vec<Finding> {
+        let left = live.iter().filter(|object| {
+            let has_ended = object["kind"] == "Job" && is_condition_true(object, "Complete");
+            let is_record = self.migrated_service(object).is_some()
+                && (!is_condition_true(object, "Failed") || progress::is_skipped(object));
+            self.is_applied(object)
+                && !has_ended
+                && !is_record
+                && self.described_object(object).is_none()
         });
-        let mut by_space: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
+        let mut by_namespace: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
         for object in left {
-            let space = object["metadata"]["namespace"].as_str().unwrap_or_default();
-            by_space.entry(space).or_default().push(object);
+            let namespace = object["metadata"]["namespace"].as_str().unwrap_or_default();
+            by_namespace.entry(namespace).or_default().push(object);
         }
-        let findings = by_space.into_iter().flat_map(|(space, objects)| {
+        let findings = by_namespace.into_iter().flat_map(|(namespace, objects)| {
             let names: Vec<String> = objects.iter().map(|object| path(object)).collect();
-            let delete = format!("kubectl -n {space} delete {}", names.join(" "));
+            let delete = format!("kubectl -n {namespace} delete {}", names.join(" "));
             objects.into_iter().map(move |object| Finding {
                 subject: None,
                 kind: Kind::Drifted,
@@ -406,18 +424,22 @@ impl<'c> Cluster<'c> {
     /// Whether an object comes from a manifest. Server-side apply leaves no annotation, and controllers copy labels to what they create.
     fn is_applied(&self, object: &Value) -> bool {
         let metadata = &object["metadata"];
-        let is_labelled =
-            metadata["labels"]["app.kubernetes.io/managed-by"] == self.plan.identity().word();
+        let is_labelled = metadata["labels"]["app.kubernetes.io/managed-by"]
+            == self.plan.identity().label_prefix();
         let is_created = object["kind"] == "Pod" || !metadata["ownerReferences"].is_null();
-        !metadata["annotations"][APPLIED].is_null() || is_labelled && !is_created
+        !metadata["annotations"][APPLIED_ANNOTATION].is_null() || is_labelled && !is_created
     }
 
     /// The line that applies all manifests in the way in which they were applied before.
-    fn apply(&self, there: &[Value]) -> String {
-        let mut applied = there.iter().filter(|object| self.is_applied(object));
-        match applied.any(|object| object["metadata"]["annotations"][APPLIED].is_null()) {
-            true => format!("{} --server-side --force-conflicts", K3s::apply(self.plan)),
-            false => K3s::apply(self.plan),
+    fn apply_command(&self, live: &[Value]) -> String {
+        let mut applied = live.iter().filter(|object| self.is_applied(object));
+        match applied.any(|object| object["metadata"]["annotations"][APPLIED_ANNOTATION].is_null())
+        {
+            true => format!(
+                "{} --server-side --force-conflicts",
+                K3s::apply_command(self.plan)
+            ),
+            false => K3s::apply_command(self.plan),
         }
     }
 
@@ -427,7 +449,7 @@ impl<'c> Cluster<'c> {
     }
 
     /// An object as it is described.
-    fn described(&self, object: &Value) -> Option<&Value> {
+    fn described_object(&self, object: &Value) -> Option<&Value> {
         self.objects()
             .find(|described| key(described) == key(object))
     }
@@ -455,7 +477,7 @@ fn unreachable_finding(why: &str) -> Finding {
 }
 
 /// The objects that would change, and the line that changes them.
-fn changed(versions: &[[Value; 2]], ends: &str) -> Vec<Finding> {
+fn changed_objects(versions: &[[Value; 2]], ends: &str) -> Vec<Finding> {
     let findings = versions.iter().filter_map(|[before, after]| {
         let how = if before.is_null() {
             " is not there".to_owned()
@@ -477,11 +499,11 @@ fn changed(versions: &[[Value; 2]], ends: &str) -> Vec<Finding> {
 }
 
 /// How a Secret differs from the files of the operator. What `kubectl` says about a file that it cannot read may contain a value.
-fn secret(provided: &ProvidedSecret, ask: &RunQuery<'_>) -> Vec<Finding> {
-    let answer = ask(&provided.compare);
-    match answer.and_then(|answer| versions(&answer)) {
+fn secret_drift(provided: &ProvidedSecret, run_query: &RunQuery<'_>) -> Vec<Finding> {
+    let answer = run_query(&provided.compare_command);
+    match answer.and_then(|answer| parse_diff(&answer)) {
         Ok(versions) => {
-            let mut findings = changed(&versions, &provided.apply_command);
+            let mut findings = changed_objects(&versions, &provided.apply_command);
             if versions.iter().any(|both| would_replace(provided, both)) {
                 for finding in &mut findings {
                     finding.message += "; this clone may have the wrong secrets, so get them from whoever deployed the cluster";
@@ -504,7 +526,7 @@ fn secret(provided: &ProvidedSecret, ask: &RunQuery<'_>) -> Vec<Finding> {
 
 /// Whether giving a Secret would replace a password or the CA. Only a rotation does that safely.
 fn would_replace(provided: &ProvidedSecret, both: &[Value; 2]) -> bool {
-    let keys = survey::other_values(both);
+    let keys = survey::differing_keys(both);
     keys.iter()
         .any(|key| provided.has_variables || key == "ca.crt")
 }
@@ -528,10 +550,10 @@ fn path(object: &Value) -> String {
 }
 
 /// The line that does this to an object.
-fn typed(verb: &str, object: &Value) -> String {
-    let space = object["metadata"]["namespace"].as_str();
-    let space = space.map_or_default(|space| format!(" -n {space}"));
-    format!("kubectl{space} {verb} {}", path(object))
+fn kubectl_command(verb: &str, object: &Value) -> String {
+    let namespace = object["metadata"]["namespace"].as_str();
+    let namespace = namespace.map_or_default(|namespace| format!(" -n {namespace}"));
+    format!("kubectl{namespace} {verb} {}", path(object))
 }
 
 fn lines(command: Option<String>) -> Vec<String> {

@@ -3,10 +3,10 @@
 use lurus_spec::plan::Plan;
 
 use super::{Finding, Kind, RunQuery};
-use crate::step::Purpose;
+use crate::step::DowntimePurpose;
 use crate::system::target::On;
 
-pub(super) fn out_of_service(plan: &Plan, on: On, host: &str, purpose: Purpose) -> Finding {
+pub(super) fn out_of_service(plan: &Plan, on: On, host: &str, purpose: DowntimePurpose) -> Finding {
     let (message, command) = purpose.explain(plan, on, host);
     Finding {
         subject: None,
@@ -17,9 +17,9 @@ pub(super) fn out_of_service(plan: &Plan, on: On, host: &str, purpose: Purpose) 
 }
 
 /// On Kubernetes, these are the cordoned nodes.
-pub(super) fn cordoned(plan: &Plan, ask: &RunQuery<'_>) -> Vec<Finding> {
+pub(super) fn cordoned_nodes(plan: &Plan, run_query: &RunQuery<'_>) -> Vec<Finding> {
     let line = "kubectl get nodes --field-selector spec.unschedulable=true -o name";
-    let answer = match ask(line) {
+    let answer = match run_query(line) {
         Ok(answer) => answer,
         Err(why) => {
             return vec![Finding {
@@ -32,6 +32,6 @@ pub(super) fn cordoned(plan: &Plan, ask: &RunQuery<'_>) -> Vec<Finding> {
     };
     let hosts = answer.lines().filter_map(|line| line.strip_prefix("node/"));
     hosts
-        .map(|host| out_of_service(plan, On::K3s, host, Purpose::Maintenance))
+        .map(|host| out_of_service(plan, On::K3s, host, DowntimePurpose::Maintenance))
         .collect()
 }

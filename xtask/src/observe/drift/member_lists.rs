@@ -10,23 +10,23 @@ use super::{Finding, Kind};
 use crate::backend::answer::Answer;
 use crate::observe::Query;
 use crate::observe::hosts::Observed;
-use crate::observe::member_lists::{self, is_of, label};
+use crate::observe::member_lists::{self, is_entry_of, label};
 
 #[derive(Default)]
 pub(crate) struct MemberLists {
     pub(crate) findings: Vec<Finding>,
     /// The list of each group whose members agree on one.
-    pub(crate) agreed: BTreeMap<Name, Vec<ListedMember>>,
+    pub(crate) agreed_lists: BTreeMap<Name, Vec<ListedMember>>,
 }
 
 impl MemberLists {
     pub(crate) fn queries(plan: &Plan, runs: impl Fn(&Member) -> bool) -> Vec<Query<'_>> {
-        let questions = plan.workloads.iter().flat_map(|group| {
+        let queries = plan.workloads.iter().flat_map(|group| {
             let members = Vec::from_iter(group.members.iter().filter(|one| runs(one)));
             let lacks_majority = members.len() * 2 <= group.members.len();
             member_lists::queries(group, &members, lacks_majority)
         });
-        questions.collect()
+        queries.collect()
     }
 
     pub(crate) fn of(plan: &Plan, observed: &Observed, runs: impl Fn(&Member) -> bool) -> Self {
@@ -49,7 +49,7 @@ impl MemberLists {
             let lists = member_lists::lists(observed, commands, &members);
             all.findings.extend(findings(plan, group, &members, &lists));
             if let [list] = &lists[..] {
-                all.agreed.insert(group.name.clone(), list.clone());
+                all.agreed_lists.insert(group.name.clone(), list.clone());
             }
         }
         all
@@ -76,7 +76,7 @@ fn findings(
             return vec![finding(
                 Kind::NotReady,
                 text.into(),
-                Vec::from_iter(member_lists::recovery(plan, group, survivor)),
+                Vec::from_iter(member_lists::recovery_command(plan, group, survivor)),
             )];
         }
         ([], Some(_)) => {
@@ -93,12 +93,13 @@ fn findings(
     };
     let strays = list
         .iter()
-        .filter(|entry| !group.members.iter().any(|one| is_of(entry, one)));
+        .filter(|entry| !group.members.iter().any(|one| is_entry_of(entry, one)));
     let strays = strays.map(|entry| format!("it lists {}, which is not described", label(entry)));
-    let missing = group
-        .members
-        .iter()
-        .filter(|one| !list.iter().any(|entry| entry.votes && is_of(entry, one)));
+    let missing = group.members.iter().filter(|one| {
+        !list
+            .iter()
+            .any(|entry| entry.is_voter && is_entry_of(entry, one))
+    });
     let missing = missing.map(|one| format!("{} is not among its voting members", one.name));
     let rollout = || vec![format!("cargo xtask rollout {}", plan.folder)];
     strays
@@ -116,7 +117,7 @@ mod tests {
     fn found(running: &[&str], answer: &str) -> String {
         let plan = &TEMPLATE.compiled[0].plans["hosts"];
         let runs = |one: &Member| running.contains(&one.name.as_str());
-        let observed = Observed::answering(MemberLists::queries(plan, runs), answer);
+        let observed = Observed::with_replies(MemberLists::queries(plan, runs), answer);
         MemberLists::of(plan, &observed, runs)
             .findings
             .iter()
@@ -148,7 +149,7 @@ mod tests {
         let runs = |one: &Member| one.name.as_str() == "nats-3";
         let failed = (Reply::Failed(String::new()), true);
         for (reply, recovers) in [failed, (Reply::Unknown(String::new()), false)] {
-            let mut observed = Observed::answering(MemberLists::queries(plan, runs), "");
+            let mut observed = Observed::with_replies(MemberLists::queries(plan, runs), "");
             for given in observed.replies.values_mut() {
                 given.clone_from(&reply);
             }

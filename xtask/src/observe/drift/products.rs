@@ -18,7 +18,7 @@ fn comparisons<'p>(
     running: &BTreeSet<String>,
 ) -> Vec<(String, &'p Name, &'p DriftCheck, &'p Member)> {
     let mut found = Vec::new();
-    for (component, all) in &plan.comparisons {
+    for (component, all) in &plan.drift_checks {
         for (number, comparison) in all.iter().enumerate() {
             let name = comparison
                 .members
@@ -49,7 +49,7 @@ pub(crate) fn queries<'p>(
         matches!(observed.reply(name, member), None | Some(Reply::Unknown(_)))
     });
     let questions = open.map(|(name, _, comparison, member)| {
-        Query::new(&name, member, literal(&comparison.command)).within(seconds)
+        Query::new(&name, member, literal(&comparison.command)).with_timeout(seconds)
     });
     questions.collect()
 }
@@ -60,9 +60,9 @@ pub(crate) fn compare(
     observed: &mut Observed,
     running: &BTreeSet<String>,
 ) -> Vec<Finding> {
-    let (plan, on) = (observer.plan, observer.on);
+    let (plan, on) = (observer.plan, observer.target);
     let open = queries(plan, observed, running, 60);
-    observer.ask(observed, &open);
+    observer.query(observed, &open);
     let mut all = Vec::new();
     for (name, component, comparison, member) in comparisons(plan, running) {
         if let Some(reply) = observed.reply(&name, member) {
@@ -116,7 +116,7 @@ fn findings(
             message: format!("{component}: {says}"),
             fix_commands: procedure
                 .or_else(|| ends.and_then(typed))
-                .or_else(|| first_run(plan, on, says))
+                .or_else(|| first_run_command(plan, on, says))
                 .into_iter()
                 .collect(),
         }
@@ -125,9 +125,9 @@ fn findings(
 }
 
 /// The command that runs the scheduled task whose first run this line misses.
-fn first_run(plan: &Plan, on: On, line: &str) -> Option<String> {
+fn first_run_command(plan: &Plan, on: On, line: &str) -> Option<String> {
     let (_, task) = plan.members().find(|(task, _)| {
         task.before_first_run.as_deref() == Some(line) && !task.has_automatic_first_run
     })?;
-    on.target().command(plan, task, &MemberAction::Repeat)
+    on.target().command(plan, task, &MemberAction::Rerun)
 }

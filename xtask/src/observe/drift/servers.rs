@@ -3,7 +3,7 @@
 
 use camino::{Utf8Path, Utf8PathBuf};
 
-use crate::system::remote::ask;
+use crate::system::remote::run_query;
 
 /// Docker answers only to root.
 const TOOLS: &str = r#"
@@ -64,13 +64,13 @@ impl Servers {
     }
 
     /// Runs a line in the folder that has one for each host.
-    pub(crate) fn ask(&self, line: &str) -> Result<String, String> {
+    pub(crate) fn query(&self, line: &str) -> Result<String, String> {
         let root = Utf8PathBuf::try_from(self.0.path().to_owned()).unwrap();
-        ask(&format!("cd {root}{SSH}{line}"))
+        run_query(&format!("cd {root}{SSH}{line}"))
     }
 
     #[track_caller]
     pub(crate) fn sh(&self, script: &str) -> String {
-        self.ask(&format!("set -e\n{script}")).unwrap()
+        self.query(&format!("set -e\n{script}")).unwrap()
     }
 }

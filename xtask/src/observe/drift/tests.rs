@@ -81,7 +81,7 @@ fn place(host: Option<&str>) -> DockerHost<'_> {
     let files = files.map(|(path, digest)| (path.to_owned(), digest.to_owned()));
     DockerHost {
         host,
-        project: ComposeFile::read(PROJECT).unwrap(),
+        project: ComposeFile::parse(PROJECT).unwrap(),
         folder: Folder {
             files: files.into(),
             ..Folder::default()
@@ -101,11 +101,11 @@ impl DockerHost<'_> {
 }
 
 /// What is found on a host that answers this.
-fn found(answer: &str) -> Vec<(Kind, String)> {
+fn findings_for(answer: &str) -> Vec<(Kind, String)> {
     let sysctl = File::text("vm.swappiness = 1\n");
     let mut place = place(Some("node-1"));
     let path = "/etc/sysctl.d/60-lurus-mini.conf".to_owned();
-    place.system.insert(path, &sysctl);
+    place.system_files.insert(path, &sysctl);
     let (findings, _) = place.with_answer(&plan(On::Hosts), answer);
     let findings = findings.into_iter();
     findings
@@ -134,7 +134,7 @@ fn a_worker_is_reported_between_two_crashes() {
 
 #[test]
 fn each_difference_is_found() {
-    let findings = found(ANSWER);
+    let findings = findings_for(ANSWER);
     assert!(findings.is_empty(), "{findings:?}");
     for (from, to, kind, expected) in [
         (
@@ -200,7 +200,11 @@ fn each_difference_is_found() {
     ] {
         let answer = ANSWER.replacen(from, to, 1);
         assert_ne!(answer, ANSWER, "{from}");
-        assert_eq!(found(&answer), [(kind, expected.to_owned())], "{from}");
+        assert_eq!(
+            findings_for(&answer),
+            [(kind, expected.to_owned())],
+            "{from}"
+        );
     }
 }
 
@@ -257,7 +261,7 @@ fn the_loaded_packet_filter_is_compared() {
     let (before, after) = ANSWER.split_once("==> loaded 0\n").unwrap();
     let check = |loaded: &str, kind: Kind, says: &str| {
         let answer = format!("{before}{loaded}");
-        assert_eq!(found(&answer), [(kind, says.to_owned())]);
+        assert_eq!(findings_for(&answer), [(kind, says.to_owned())]);
     };
     let ssh = "\t\ttcp dport 22 accept\n";
     let other = after.replacen(ssh, "\t\ttcp dport 9999 accept\n", 1);
@@ -291,8 +295,8 @@ struct Site {
 }
 
 /// The folder on the first host, and the one with its state.
-const THERE: &str = "node-1/opt/lurus/shop";
-const STATE: &str = "node-1/opt/lurus/shop.state";
+const REMOTE_DIR: &str = "node-1/opt/lurus/shop";
+const STATE_DIR: &str = "node-1/opt/lurus/shop.state";
 const ROLLOUT: &str = "cargo xtask rollout shop";
 
 impl Site {
@@ -312,12 +316,12 @@ impl Site {
             &workspace,
             &compiled,
             secrets::Scope::Deployed,
-            secrets::MissingPolicy::Named,
+            secrets::MissingPolicy::Report,
         )
         .unwrap();
         let servers = Servers::deployed(&workspace.generated.join("shop"));
         servers.sh(&format!(
-            "cd {THERE}; touch settings.txt; find . -type f | cut -c 3- > ../shop.state/brought"
+            "cd {REMOTE_DIR}; touch settings.txt; find . -type f | cut -c 3- > ../shop.state/brought"
         ));
         Self {
             directory,
@@ -328,20 +332,20 @@ impl Site {
     }
 
     /// What is found after this script, with its hints. Members are left out.
-    fn after(&self, script: &str) -> Vec<(String, String)> {
+    fn findings_after(&self, script: &str) -> Vec<(String, String)> {
         let here = self.directory.path().join("generated/shop/hosts/node-1");
         self.servers
             .sh(&format!("here={}\n{script}", here.display()));
         let plan = &self.compiled.plans["hosts"];
         let mut places = docker_hosts(&self.workspace, &self.compiled, On::Hosts).unwrap();
         places[0].project = ComposeFile::default();
-        let observer = Observer::with_runner(plan, On::Hosts, |line| self.servers.ask(line));
+        let observer = Observer::with_runner(plan, On::Hosts, |line| self.servers.query(line));
         let topics = [
             Topic::Containers,
             Topic::Digests,
             Topic::Drift(&self.compiled.tree),
         ];
-        let observed = observer.only(["node-1"]).observe(&topics);
+        let observed = observer.with_hosts(["node-1"]).observe(&topics);
         assert_eq!(observed.unreachable, BTreeMap::new());
         let findings = from_hosts(plan, &places, &observed).findings.into_iter();
         findings
@@ -351,7 +355,7 @@ impl Site {
 
     #[track_caller]
     fn finds(&self, script: &str, expected: &str, hint: &str) {
-        let found = self.after(script);
+        let found = self.findings_after(script);
         let fits = matches!(&found[..], [(own, types)] if own.contains(expected) && types == hint);
         assert!(fits, "{found:#?}");
     }
@@ -361,17 +365,20 @@ impl Site {
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_host_is_clean_after_a_rollout_whatever_else_lies_there() {
     let site = Site::new();
-    assert_eq!(site.after(""), []);
-    assert_eq!(site.after(&format!("touch {THERE}/notes.txt")), []);
+    assert_eq!(site.findings_after(""), []);
+    assert_eq!(
+        site.findings_after(&format!("touch {REMOTE_DIR}/notes.txt")),
+        []
+    );
     let own = "echo {} > node-1/etc/docker/daemon.json";
     site.finds(own, "/etc/docker/daemon.json on node-1 differs", ROLLOUT);
-    let left = format!("echo /etc/docker/daemon.json > {STATE}/left-alone");
-    assert_eq!(site.after(&left), []);
-    let stale = format!("touch {THERE}/old.conf; echo old.conf >> {STATE}/brought");
+    let left = format!("echo /etc/docker/daemon.json > {STATE_DIR}/left-alone");
+    assert_eq!(site.findings_after(&left), []);
+    let stale = format!("touch {REMOTE_DIR}/old.conf; echo old.conf >> {STATE_DIR}/brought");
     site.finds(&stale, "committed ones: old.conf", ROLLOUT);
-    assert_eq!(site.after(&format!("rm {STATE}/brought")), []);
+    assert_eq!(site.findings_after(&format!("rm {STATE_DIR}/brought")), []);
     // A clone without secrets compares everything else.
-    assert_eq!(site.after("rm $here/.env"), []);
+    assert_eq!(site.findings_after("rm $here/.env"), []);
 }
 
 #[test]
@@ -379,8 +386,8 @@ fn a_host_is_clean_after_a_rollout_whatever_else_lies_there() {
 fn files_are_found_in_a_home_folder() {
     let site = Site::new();
     let home = "node-1/home/admin/shop";
-    let moved = format!("mkdir -p node-1/home/admin; mv {THERE} {home}; rm -r node-1/opt");
-    assert_eq!(site.after(&moved), []);
+    let moved = format!("mkdir -p node-1/home/admin; mv {REMOTE_DIR} {home}; rm -r node-1/opt");
+    assert_eq!(site.findings_after(&moved), []);
     // The usual commands would not find the compose file.
     let left = r"printf '9\told-1\trunning\tUp 2 days\tredis:7\tff\t\n' > node-1/containers";
     site.finds(left, "old-1 on node-1 is no longer described", ROLLOUT);
@@ -393,14 +400,14 @@ fn files_are_found_in_a_home_folder() {
 fn no_hint_replaces_the_secrets_of_a_host() {
     let site = Site::new();
     let fetch = "cargo xtask secrets fetch shop";
-    let both = format!("echo A=1 >> {THERE}/.env; echo A=2 >> $here/.env");
+    let both = format!("echo A=1 >> {REMOTE_DIR}/.env; echo A=2 >> $here/.env");
     site.finds(&both, "has other values than this clone: A;", fetch);
     // A secret that the host does not have yet replaces nothing.
-    let new = format!("cp {THERE}/.env $here/.env; echo B=1 >> $here/.env");
+    let new = format!("cp {REMOTE_DIR}/.env $here/.env; echo B=1 >> $here/.env");
     site.finds(&new, "committed ones: .env", ROLLOUT);
     let differs = |file: &str| {
         format!(
-            "cp {THERE}/.env $here/.env; for at in $here {THERE}; do mkdir -p $at/provided/tls.d/pg-1; echo $at > $at/provided/tls.d/pg-1/{file}; done"
+            "cp {REMOTE_DIR}/.env $here/.env; for at in $here {REMOTE_DIR}; do mkdir -p $at/provided/tls.d/pg-1; echo $at > $at/provided/tls.d/pg-1/{file}; done"
         )
     };
     site.finds(&differs("tls.crt"), "renewed on another machine", "");
@@ -412,10 +419,10 @@ fn no_hint_replaces_the_secrets_of_a_host() {
 fn a_host_that_is_out_of_service_is_named() {
     let site = Site::new();
     let reboot = "cargo xtask reboot shop node-1 --on hosts";
-    let marked = format!("echo 1f > {STATE}/reboot");
+    let marked = format!("echo 1f > {STATE_DIR}/reboot");
     site.finds(&marked, "the reboot of node-1 is unfinished", reboot);
     let end = "cargo xtask maintenance shop node-1 --on hosts --end";
-    let out = format!("echo maintenance > {STATE}/maintenance");
+    let out = format!("echo maintenance > {STATE_DIR}/maintenance");
     site.finds(&out, "node-1 is in maintenance", end);
 }
 
@@ -423,13 +430,13 @@ fn a_host_that_is_out_of_service_is_named() {
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn a_running_or_unfinished_rollout_is_named() {
     let site = Site::new();
-    let first = format!("touch {STATE}/first");
+    let first = format!("touch {STATE_DIR}/first");
     site.finds(&first, "a rollout on node-1 is unfinished", ROLLOUT);
-    let before = format!("rm {STATE}/first; mkdir {STATE}/before");
+    let before = format!("rm {STATE_DIR}/first; mkdir {STATE_DIR}/before");
     site.finds(&before, "a rollout on node-1 is unfinished", ROLLOUT);
-    let pending = format!("touch {STATE}/pending");
+    let pending = format!("touch {STATE_DIR}/pending");
     site.finds(&pending, "the set-up of node-1 is unfinished", ROLLOUT);
-    let lock = format!("mkdir {STATE}/lock; echo ada@laptop > {STATE}/lock/by");
+    let lock = format!("mkdir {STATE_DIR}/lock; echo ada@laptop > {STATE_DIR}/lock/by");
     site.finds(&lock, "holds the lock on node-1 (ada@laptop)", "");
 }
 
@@ -472,7 +479,7 @@ fn what_ends_a_difference_is_typed_once() {
     );
 
     let (findings, _) = place(Some("node-1")).with_answer(&plan(On::Hosts), &answer);
-    let typed = Hosts::exchange(&plan(On::Hosts), "node-1", "redis-1 redis-form");
+    let typed = Hosts::up_removing_orphans(&plan(On::Hosts), "node-1", "redis-1 redis-form");
     assert_eq!(findings[0].fix_commands[0], typed);
 }
 
@@ -507,7 +514,7 @@ fn products_report_their_own_drift() {
         members: vec![member.clone()],
         command: vec!["compare".to_owned()],
     };
-    plan.comparisons = BTreeMap::from([(component.clone(), vec![comparison])]);
+    plan.drift_checks = BTreeMap::from([(component.clone(), vec![comparison])]);
     let compared = |answer| compare(&plan, member.as_str(), answer);
     assert_eq!(compared(Ok("")), []);
 

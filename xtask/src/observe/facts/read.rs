@@ -6,13 +6,13 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use lurus_spec::plan::{Plan, Probe};
 use lurus_spec::settings::NAME;
-use lurus_spec::targets::compose::{ComposeFile, Container, ObservedContainer, digests};
+use lurus_spec::targets::compose::{ComposeFile, Container, ObservedContainer, parse_digests};
 use lurus_spec::targets::hosts::Hosts;
 use lurus_spec::targets::hosts::queries::Queries;
 
 use super::group_of;
-use super::sums;
-use super::{COMPOSE, Exposure, Files, HostFacts};
+use super::parse_checksums;
+use super::{COMPOSE_FILE, Exposure, Files, HostFacts};
 use crate::backend::runtime::Readiness;
 use crate::observe::capacity::Capacity;
 use crate::observe::history::History;
@@ -24,7 +24,7 @@ impl HostFacts {
     pub(crate) fn read(plan: &Plan, host: &str, replies: Replies) -> Result<Self, String> {
         let docker_error = replies.get("containers").and_then(Result::err);
         let mut facts = Self {
-            sudo: replies.printed("sudo").to_owned(),
+            sudo_error: replies.raw_output("sudo").to_owned(),
             docker_error: docker_error.map(|why| reason(why).to_owned()),
             ..Self::default()
         };
@@ -36,9 +36,9 @@ impl HostFacts {
         }
         facts.folder = replies.output("folder")?.to_owned();
         facts.history = History::read(replies.output("history")?);
-        facts.files = owned(sums(replies.printed("files")));
-        facts.secrets = owned(sums(replies.output("secrets")?));
-        facts.applied = replies.get("applied").and_then(Result::ok).map(files);
+        facts.files = owned(parse_checksums(replies.raw_output("files")));
+        facts.secrets = owned(parse_checksums(replies.output("secrets")?));
+        facts.loaded_files = replies.get("applied").and_then(Result::ok).map(parse_files);
         facts.read_containers(plan, host, &replies)?;
         facts.read_marks(&replies)?;
         facts.read_system(&replies)?;
@@ -63,7 +63,7 @@ impl HostFacts {
         if let Some(name) = replies.timed_out().find(|name| !is_tolerated(name)) {
             return Err(format!(
                 "no answer within {} s, when asked for `{name}`",
-                Queries::SECONDS
+                Queries::DEFAULT_TIMEOUT_SECONDS
             ));
         }
         Ok(())
@@ -78,14 +78,14 @@ impl HostFacts {
         if self.docker_error.is_some() {
             return Ok(());
         }
-        self.containers = ObservedContainer::read(replies.output("containers")?);
-        self.digests = owned(digests(if_any(replies, "services")));
+        self.containers = ObservedContainer::parse(replies.output("containers")?);
+        self.digests = owned(parse_digests(optional_output(replies, "services")));
         let readiness = readiness(replies);
         for ObservedContainer { container, .. } in &self.containers {
             let name = container.service.as_str();
             let has_check = || group_of(plan, name, host).is_some_and(|own| own.gate.is_some());
             let may_serve = container.state == "running" && container.health != "unhealthy";
-            if container.health == Container::UNANSWERED
+            if container.health == Container::HEALTH_TIMED_OUT
                 || readiness.is_none() && may_serve && has_check()
             {
                 self.unready.insert(name.to_owned(), Readiness::Unknown);
@@ -99,7 +99,7 @@ impl HostFacts {
             .extend(failing.map(|(name, _)| (name.to_owned(), Readiness::Unready)));
         let project = plan.identity().project();
         let foreign = pairs(replies.output("neighbours")?).filter(|(_, of)| *of != project);
-        self.foreign = foreign.map(|(name, _)| name.to_owned()).collect();
+        self.unrelated_containers = foreign.map(|(name, _)| name.to_owned()).collect();
         Ok(())
     }
 
@@ -107,20 +107,20 @@ impl HostFacts {
         for line in replies.output("marks")?.lines() {
             match line.split_once(':') {
                 Some((file, line)) => self
-                    .notes
+                    .mark_texts
                     .entry(file.to_owned())
                     .or_default()
                     .extend([line, "\n"]),
                 None => drop(self.marks.insert(line.to_owned())),
             }
         }
-        self.lock = self.note("lock/by").to_owned();
+        self.lock = self.mark_text("lock/by").to_owned();
         self.is_lock_abandoned = !self.lock.is_empty() && is_abandoned(&self.lock);
         if let Some(Ok(boot)) = replies.get("boot") {
             self.booted_since_mark = self
                 .marks
                 .contains("reboot")
-                .then(|| self.note("reboot") != boot);
+                .then(|| self.mark_text("reboot") != boot);
         }
         self.needs_reboot = matches!(replies.get("needs-reboot"), Some(Ok(_)));
         Ok(())
@@ -128,7 +128,7 @@ impl HostFacts {
 
     fn read_system(&mut self, replies: &Replies) -> Result<(), String> {
         let output = |name| replies.output(name).map(str::trim);
-        let optional = |name| if_any(replies, name).trim();
+        let optional = |name| optional_output(replies, name).trim();
         let sizes = BTreeMap::from_iter(pairs(output("sizes")?));
         let size = |name: &str| sizes.get(name)?.parse::<u64>().ok();
         self.free_disk_mib = size("room").map(|kib| kib / 1024);
@@ -148,49 +148,58 @@ impl HostFacts {
         self.machine = output("machine")?.to_owned();
         self.has_docker = !optional("compose").is_empty() && !optional("engine").is_empty();
         self.project = optional("project").to_owned();
-        self.certificates = owned(sums(replies.printed("certificates-in-use")));
-        self.k3s = optional("k3s").to_owned();
+        self.certificates = owned(parse_checksums(replies.raw_output("certificates-in-use")));
+        self.k3s_version = optional("k3s").to_owned();
         self.images = lines(optional("images"));
-        self.done = lines(optional("done"));
+        self.k3s_done_steps = lines(optional("done"));
         Ok(())
     }
 
     fn read_deployment(&mut self, plan: &Plan, replies: &Replies) -> Result<(), String> {
-        let installed = files(replies.output("installed")?);
-        self.described = compose(&installed)?;
-        (self.runs, self.before) = (installed.clone(), self.described.clone());
+        let installed = parse_files(replies.output("installed")?);
+        self.described_services = compose(&installed)?;
+        (self.running_files, self.running_services) =
+            (installed.clone(), self.described_services.clone());
         if let Some(Ok(before)) = replies.get("before") {
             self.is_unfinished = true;
-            self.runs = files(before);
-            self.before = compose(&self.runs)?;
-            self.attempts = vec![installed.clone(), files(if_any(replies, "attempted"))];
-        } else if let Some(applied) = &self.applied {
+            self.running_files = parse_files(before);
+            self.running_services = compose(&self.running_files)?;
+            self.attempted_files = vec![
+                installed.clone(),
+                parse_files(optional_output(replies, "attempted")),
+            ];
+        } else if let Some(applied) = &self.loaded_files {
             // What another tool has copied is finished like the files of an interrupted rollout.
             self.is_unfinished = true;
-            self.attempts = vec![installed.clone()];
+            self.attempted_files = vec![installed.clone()];
             if !applied.is_empty() {
-                (self.runs, self.before) = (applied.clone(), compose(applied)?);
+                (self.running_files, self.running_services) = (applied.clone(), compose(applied)?);
             }
         }
-        let settings = [&installed, &self.runs].map(|files| files.get(NAME).cloned());
+        let settings = [&installed, &self.running_files].map(|files| files.get(NAME).cloned());
         self.settings = settings.into_iter().flatten().collect();
         self.interrupted_settings =
-            BTreeSet::from_iter(files(replies.output("remembered")?).values().cloned());
+            BTreeSet::from_iter(parse_files(replies.output("remembered")?).values().cloned());
         self.interrupted_settings.retain(|text| !text.is_empty());
-        self.renewed = lines(if_any(replies, "renewed"));
+        self.recreated_members = lines(optional_output(replies, "renewed"));
         self.drift = lines(replies.output("drift")?);
         // A host without Docker has none of these. `ensure_members_known` refuses any other failure.
-        self.volumes = lines(if_any(replies, "volumes"));
-        if_any(replies, "encryption").clone_into(&mut self.encryption);
+        self.volumes = lines(optional_output(replies, "volumes"));
+        optional_output(replies, "encryption").clone_into(&mut self.encryption);
         let home = Hosts::folder(plan);
-        let elsewhere = pairs(if_any(replies, "origins")).filter(|(_, folder)| *folder != home);
+        let elsewhere =
+            pairs(optional_output(replies, "origins")).filter(|(_, folder)| *folder != home);
         self.foreign_containers = elsewhere.map(|(member, _)| member.to_owned()).collect();
         let served = pairs(replies.output("served")?);
-        self.served = served
+        self.acme_certificates = served
             .map(|(name, state)| (name.to_owned(), state == "valid"))
             .collect();
         // A member that may have read either of two has to read today's in any case.
-        for (path, newer) in replies.printed("newer-certificates").lines().flat_map(sums) {
+        for (path, newer) in replies
+            .raw_output("newer-certificates")
+            .lines()
+            .flat_map(parse_checksums)
+        {
             if let Some(digest) = self.certificates.get_mut(path).filter(|old| *old != newer) {
                 "unknown".clone_into(digest);
             }
@@ -201,10 +210,10 @@ impl HostFacts {
     /// A rollout installs a Docker that is missing. One that fails says nothing about members, which run without it under `live-restore`.
     fn ensure_members_known(&self, host: &str, replies: &Replies) -> Result<(), String> {
         if !self.has_docker {
-            if if_any(replies, "compose").is_empty() || self.project.is_empty() {
+            if optional_output(replies, "compose").is_empty() || self.project.is_empty() {
                 return Ok(());
             }
-            let why = reason(replies.printed("engine"));
+            let why = reason(replies.raw_output("engine"));
             return Err(format!(
                 "Docker fails there (`ssh {host} sudo systemctl start docker`): {why}"
             ));
@@ -236,7 +245,10 @@ pub(in crate::observe) fn readiness(replies: &Replies) -> Option<BTreeMap<&str, 
                 _ => return None,
             };
             all.insert(line.split('"').nth(3)?, is_ready);
-        } else if !line.is_empty() && !line.starts_with('#') && !line.starts_with(Probe::RESTARTS) {
+        } else if !line.is_empty()
+            && !line.starts_with('#')
+            && !line.starts_with(Probe::RESTARTS_SERIES)
+        {
             return None;
         }
     }
@@ -244,16 +256,16 @@ pub(in crate::observe) fn readiness(replies: &Replies) -> Option<BTreeMap<&str, 
 }
 
 /// Whether a second round may give a better answer: on a busy host, a check can time out once.
-pub(in crate::observe) fn is_in_doubt(replies: &Replies) -> bool {
-    let containers = ObservedContainer::read(replies.printed("containers"));
+pub(in crate::observe) fn needs_retry(replies: &Replies) -> bool {
+    let containers = ObservedContainer::parse(replies.raw_output("containers"));
     let mut checks = containers.iter().map(|one| one.container.health.as_str());
     replies.timed_out().next().is_some()
         || readiness(replies).is_none()
-        || checks.any(|health| ["unhealthy", Container::UNANSWERED].contains(&health))
+        || checks.any(|health| ["unhealthy", Container::HEALTH_TIMED_OUT].contains(&health))
 }
 
 /// The output of a command that fails if the host lacks its program or its file. [`HostFacts::ensure_known`] has ruled out a timeout.
-fn if_any<'r>(replies: &'r Replies, name: &str) -> &'r str {
+fn optional_output<'r>(replies: &'r Replies, name: &str) -> &'r str {
     replies.get(name).and_then(Result::ok).unwrap_or_default()
 }
 
@@ -262,7 +274,7 @@ fn reason(printed: &str) -> &str {
 }
 
 /// Reads what `texts` of `host.sh` has printed.
-fn files(printed: &str) -> Files {
+fn parse_files(printed: &str) -> Files {
     let printed = printed
         .strip_prefix(' ')
         .unwrap_or_default()
@@ -276,7 +288,7 @@ fn files(printed: &str) -> Files {
 }
 
 fn compose(files: &Files) -> Result<Arc<ComposeFile>, String> {
-    let file = files.get(COMPOSE).map(|text| ComposeFile::read(text));
+    let file = files.get(COMPOSE_FILE).map(|text| ComposeFile::parse(text));
     Ok(Arc::new(file.transpose()?.unwrap_or_default()))
 }
 

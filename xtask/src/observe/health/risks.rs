@@ -19,7 +19,7 @@ impl HealthReport<'_> {
     pub(super) fn risks(&self) -> Vec<String> {
         let places = BTreeMap::from_iter(self.plan.members().map(|both| (&both.1.name, both)));
         let mut reasons: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-        for condition in &self.plan.conditions {
+        for condition in &self.plan.survival_conditions {
             let Condition {
                 component,
                 what,
@@ -32,7 +32,7 @@ impl HealthReport<'_> {
                 continue;
             }
             let mut counted = described.clone();
-            counted.retain(|(group, one)| self.serves(group, one.name.as_str()));
+            counted.retain(|(group, one)| self.is_serving(group, one.name.as_str()));
             // It has stopped already, which other findings say.
             if counted.len() < *minimum {
                 continue;

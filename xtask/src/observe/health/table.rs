@@ -7,31 +7,31 @@ use lurus_spec::plan::{Kind, Workload};
 use super::HealthReport;
 use crate::observe::drift::abbreviate;
 use crate::observe::history::History;
-use crate::system::terminal::{WARNING, columns};
+use crate::system::terminal::{WARNING, align_columns};
 
-pub(crate) fn text(vitals: &HealthReport<'_>) -> String {
-    if vitals.running.is_empty() {
+pub(crate) fn text(health_report: &HealthReport<'_>) -> String {
+    if health_report.running.is_empty() {
         return String::new();
     }
-    let mut out: String = vitals
+    let mut out: String = health_report
         .alerts()
         .iter()
         .map(|line| format!("{WARNING}alert:{WARNING:#} {line}\n"))
         .collect();
-    for risk in vitals.risks() {
+    for risk in health_report.risks() {
         out += &format!("{WARNING}at risk:{WARNING:#} {risk}\n");
     }
-    let rows = rows(vitals);
+    let rows = rows(health_report);
     let (mut table, mut above) = (String::new(), "");
     for (name, value) in &rows {
         table += &format!("  {}\t{value}\n", if name == above { "" } else { name });
         above = name;
     }
-    out + &columns(&table)
+    out + &align_columns(&table)
 }
 
-fn rows(vitals: &HealthReport<'_>) -> Vec<(String, String)> {
-    let plan = vitals.plan;
+fn rows(health_report: &HealthReport<'_>) -> Vec<(String, String)> {
+    let plan = health_report.plan;
     let mut rows = Vec::new();
     for step in &plan.order {
         let groups = plan
@@ -40,19 +40,26 @@ fn rows(vitals: &HealthReport<'_>) -> Vec<(String, String)> {
             .filter(|group| group.component == step.component && group.kind == Kind::Service);
         for group in groups {
             rows.extend(
-                of_group(vitals, group)
+                group_row(health_report, group)
                     .into_iter()
                     .map(|value| (group.name.to_string(), value)),
             );
         }
     }
     let mut row = |name: &str, value| rows.push((name.to_owned(), value));
-    for address in plan.floating.iter().map(|floating| floating.ip.to_string()) {
-        if let Some(hosts) = vitals.holders(&address).filter(|hosts| !hosts.is_empty()) {
+    for address in plan
+        .floating_ips
+        .iter()
+        .map(|floating| floating.ip.to_string())
+    {
+        if let Some(hosts) = health_report
+            .vip_holders(&address)
+            .filter(|hosts| !hosts.is_empty())
+        {
             row("virtual IP", format!("{address} on {}", abbreviate(&hosts)));
         }
     }
-    if let Some(disk) = vitals.disks().last() {
+    if let Some(disk) = health_report.disks().last() {
         row(
             "fullest disk",
             format!(
@@ -65,7 +72,7 @@ fn rows(vitals: &HealthReport<'_>) -> Vec<(String, String)> {
         );
     }
     let mut left: BTreeMap<&str, i64> = BTreeMap::new();
-    for (days, name) in vitals
+    for (days, name) in health_report
         .lines("certificates")
         .filter_map(|(_, line)| line.split_once(' '))
     {
@@ -90,7 +97,9 @@ fn rows(vitals: &HealthReport<'_>) -> Vec<(String, String)> {
             ))),
         );
     }
-    let deployed = vitals.histories().filter_map(History::deployed);
+    let deployed = health_report
+        .histories()
+        .filter_map(History::last_deployment);
     for (entry, commit) in
         BTreeMap::from_iter(deployed.map(|both| (&both.1.hash, both))).into_values()
     {
@@ -110,14 +119,14 @@ fn rows(vitals: &HealthReport<'_>) -> Vec<(String, String)> {
     rows
 }
 
-fn of_group(vitals: &HealthReport<'_>, group: &Workload) -> Vec<String> {
+fn group_row(health_report: &HealthReport<'_>, group: &Workload) -> Vec<String> {
     let names = || group.members.iter().map(|member| member.name.as_str());
-    let serves = |name: &&str| vitals.serves(group, name);
+    let serves = |name: &&str| health_report.is_serving(group, name);
     let state = if group.gate.is_some() { "ready" } else { "up" };
     let unknown = group
         .members
         .iter()
-        .filter(|member| vitals.is_unknown(group, member));
+        .filter(|member| health_report.is_unknown(group, member));
     let unknown = unknown.count();
     let is_unknown = unknown == group.members.len();
     let unknown = match unknown {
@@ -125,9 +134,12 @@ fn of_group(vitals: &HealthReport<'_>, group: &Workload) -> Vec<String> {
         count => format!(", {count} unknown"),
     };
     // A quorum counts the members on the store's own list.
-    let list = vitals.lists.agreed.get(&group.name);
+    let list = health_report.member_lists.agreed_lists.get(&group.name);
     let is_listed = |name: &&str| {
-        list.is_none_or(|list| list.iter().any(|entry| entry.votes && entry.name == *name))
+        list.is_none_or(|list| {
+            list.iter()
+                .any(|entry| entry.is_voter && entry.name == *name)
+        })
     };
     let serving = match is_unknown {
         true => "unknown: no member answers".to_owned(),
@@ -138,7 +150,7 @@ fn of_group(vitals: &HealthReport<'_>, group: &Workload) -> Vec<String> {
         ),
     };
     if group.connections.is_some() {
-        let images = names().filter_map(|name| vitals.running.get(name));
+        let images = names().filter_map(|name| health_report.running.get(name));
         let versions: BTreeSet<&str> = images
             .filter_map(|image| image.split('@').next()?.rsplit(':').next())
             .collect();
@@ -152,7 +164,7 @@ fn of_group(vitals: &HealthReport<'_>, group: &Workload) -> Vec<String> {
     }
     let mut said: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for name in names() {
-        for (_, line) in vitals.lines(&format!("summary.{name}")) {
+        for (_, line) in health_report.lines(&format!("summary.{name}")) {
             said.entry(line).or_default().push(name);
         }
     }

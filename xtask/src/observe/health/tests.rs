@@ -34,7 +34,7 @@ fn running(plan: &Plan, runs: impl Fn(&str) -> bool) -> Observed {
             member.name
         );
         let facts = observed.hosts.entry(member.host.to_string()).or_default();
-        facts.containers.extend(ObservedContainer::read(&line));
+        facts.containers.extend(ObservedContainer::parse(&line));
     }
     observed
 }
@@ -60,7 +60,7 @@ fn the_hosts_that_stand_in_for_a_member_must_not_fail() {
 fn causes_come_before_effects_and_silence_is_no_answer() {
     let compiled = crate::fixture::minimal();
     let plan = &compiled.plans["hosts"];
-    let answer = NODE_1.replace("10.0.1.100", &plan.floating[0].ip.to_string());
+    let answer = NODE_1.replace("10.0.1.100", &plan.floating_ips[0].ip.to_string());
     let mut observed = running(plan, |name| {
         ["haproxy-1", "pg-1", "gateway-1", "etcd-2"].contains(&name)
     });
@@ -68,8 +68,8 @@ fn causes_come_before_effects_and_silence_is_no_answer() {
     observed
         .unreachable
         .insert("node-2".to_owned(), "no answer".to_owned());
-    let vitals = HealthReport::of(plan, &observed);
-    let causes = vitals
+    let health_report = HealthReport::of(plan, &observed);
+    let causes = health_report
         .causes(&[])
         .into_iter()
         .map(|one| format!("{}: {}", one.kind, one.message));
@@ -85,10 +85,10 @@ fn causes_come_before_effects_and_silence_is_no_answer() {
         ]
     );
     assert_eq!(
-        vitals.alerts(),
+        health_report.alerts(),
         ["HostDown (critical): host node-3 is down"]
     );
-    let table = table::text(&vitals);
+    let table = table::text(&health_report);
     for row in [
         "pg-1: primary; lag: pg-2 0 bytes",
         "1.2.0, 0 of ",
@@ -131,14 +131,14 @@ fn checks_that_time_out_are_no_outage() {
              ==> link.node-1 124\n\n==> readiness 124\n\n==> summary.pg-{number} 137\n\n"
         ));
     }
-    let vitals = HealthReport::of(plan, &observed);
-    let causes = vitals.causes(&[]);
+    let health_report = HealthReport::of(plan, &observed);
+    let causes = health_report.causes(&[]);
     assert_eq!(
         Vec::from_iter(causes.iter().map(|one| one.kind)),
         [Kind::Unknown; 3]
     );
     assert!(causes[0].message.starts_with("node-1 may be overloaded"));
-    let table = table::text(&vitals);
+    let table = table::text(&health_report);
     for group in ["etcd", "pg", "web"] {
         let mut rows = table.lines();
         let row = rows.find(|row| row.starts_with(&format!("  {group} ")));

@@ -31,7 +31,7 @@ impl HealthReport<'_> {
     }
 
     /// The findings about questions that hosts have left unanswered, without the members that `is_known`.
-    pub(super) fn unanswered(&self, is_known: impl Fn(&str) -> bool) -> Vec<Finding> {
+    pub(super) fn unanswered_findings(&self, is_known: impl Fn(&str) -> bool) -> Vec<Finding> {
         let mut findings = Vec::new();
         for (host, facts) in &self.observed.hosts {
             if !self.has_answered(host) {

@@ -14,7 +14,7 @@ fn plan() -> &'static Plan {
 fn servers(docker: &str) -> Servers {
     let servers = Servers::new();
     servers.sh("mkdir node-1 node-2 node-3");
-    servers.sh(&(quoted(&["printf", r"#!/bin/sh\n%s\n", docker]) + " >tools/docker"));
+    servers.sh(&(shell_line(&["printf", r"#!/bin/sh\n%s\n", docker]) + " >tools/docker"));
     servers
 }
 
@@ -23,7 +23,7 @@ fn servers(docker: &str) -> Servers {
 fn a_round_is_one_call_and_a_silent_host_gets_only_the_first() {
     let servers = servers("case $2 in *-pg-2-*) exit 1 ;; esac");
     servers.sh("touch node-3/down");
-    let observer = Observer::with_runner(plan(), On::Hosts, |line| servers.ask(line));
+    let observer = Observer::with_runner(plan(), On::Hosts, |line| servers.query(line));
     let mut observed = observer.observe(&[Topic::Containers, Topic::Readiness, Topic::Digests]);
     let (_, unreachable) = plan().member(&"pg-3".parse().unwrap()).unwrap();
     let mut questions = Query::roles(
@@ -33,7 +33,7 @@ fn a_round_is_one_call_and_a_silent_host_gets_only_the_first() {
     );
     questions.extend(Query::alerts(plan(), |_| true));
     questions.push(Query::new("any", unreachable, Vec::new()));
-    observer.ask(&mut observed, &questions);
+    observer.query(&mut observed, &questions);
 
     assert_eq!(
         servers.sh("sort contacted | xargs"),
@@ -53,7 +53,13 @@ fn a_round_is_one_call_and_a_silent_host_gets_only_the_first() {
         .roles
         .insert("pg-3".to_owned(), Answer::Unknown(why));
     let leaders = |anyway| {
-        crate::safety::primaries::among(&observed, plan(), On::Hosts, anyway, plan().members())
+        crate::safety::primaries::primaries_among(
+            &observed,
+            plan(),
+            On::Hosts,
+            anyway,
+            plan().members(),
+        )
     };
     assert!(format!("{:?}", leaders(false)).contains("cannot tell whether pg-3 is the primary"));
     assert!(leaders(true).unwrap().contains("pg-1"));
@@ -77,11 +83,11 @@ fn questions_run_side_by_side_each_until_its_own_limit() {
     ];
     servers.sh("mkfifo pipe");
     let questions = cases.each_ref().map(|(command, seconds, _)| {
-        Query::new(command, member, vec![Text::literal(command)]).within(*seconds)
+        Query::new(command, member, vec![Text::literal(command)]).with_timeout(*seconds)
     });
     let mut observed = Observed::default();
-    Observer::with_runner(plan(), On::Hosts, |line| servers.ask(line))
-        .ask(&mut observed, &questions);
+    Observer::with_runner(plan(), On::Hosts, |line| servers.query(line))
+        .query(&mut observed, &questions);
     for (command, _, reply) in &cases {
         assert_eq!(observed.reply(command, member), Some(reply));
     }
@@ -101,7 +107,7 @@ fn an_error_of_docker_is_neither_yes_nor_no() {
         (75, "", None),
         (137, "", None),
     ] {
-        let call = quoted(&[
+        let call = shell_line(&[
             "yes_or_no",
             "sh",
             "-c",
@@ -110,7 +116,7 @@ fn an_error_of_docker_is_neither_yes_nor_no() {
             printed,
         ]);
         let script = ["sleep() { :; }\n", include_str!("../members.sh"), &call].concat();
-        let answer = remote::ask(&script);
+        let answer = remote::run_query(&script);
         assert_eq!(answer.ok().as_deref(), expected, "{code} {printed}");
     }
 }
@@ -131,12 +137,16 @@ fn the_files_of_an_unfinished_rollout_arrive_unchanged_and_without_secrets() {
         echo old >shop.state/former-settings/1f
         (cd shop && find . -type f | cut -c 3-) >shop.state/brought
     ");
-    let observer = Observer::with_runner(plan(), On::Hosts, |line| servers.ask(line));
+    let observer = Observer::with_runner(plan(), On::Hosts, |line| servers.query(line));
     let observed = observer.observe(&[Topic::Deployment, Topic::Digests]);
     assert_eq!(observed.unreachable, BTreeMap::new());
     let (facts, empty) = (&observed.hosts["node-1"], &observed.hosts["node-2"]);
-    assert_eq!(facts.runs["config/a b"], " a\n\n==> clock 1\nb");
-    let versions = [&facts.runs, &facts.attempts[0], &facts.attempts[1]];
+    assert_eq!(facts.running_files["config/a b"], " a\n\n==> clock 1\nb");
+    let versions = [
+        &facts.running_files,
+        &facts.attempted_files[0],
+        &facts.attempted_files[1],
+    ];
     assert_eq!(
         versions.map(|files| files["config/empty"].as_str()),
         ["", "new\n", ""]
@@ -144,7 +154,7 @@ fn the_files_of_an_unfinished_rollout_arrive_unchanged_and_without_secrets() {
     assert_eq!(Vec::from_iter(&facts.interrupted_settings), ["old\n"]);
     assert!(facts.is_unfinished && facts.secrets.contains_key("A"));
     assert!(!format!("{facts:?}").contains("hunter2"));
-    assert!(!empty.is_unfinished && !empty.has_cluster() && empty.runs.is_empty());
+    assert!(!empty.is_unfinished && !empty.has_cluster() && empty.running_files.is_empty());
 }
 
 #[test]
@@ -179,7 +189,7 @@ echo '==> sizes 0'
 "#;
     for (driver, room) in [("overlay2", 8), ("io.containerd.snapshotter.v1", 1)] {
         let script = ["driver=", driver, doubles, topic::FUNCTIONS, "sizes"].concat();
-        let replies = Replies::read(&remote::ask(&script).unwrap());
+        let replies = Replies::read(&remote::run_query(&script).unwrap());
         let facts = HostFacts::read(plan(), "node-1", replies).unwrap();
         assert_eq!(
             (facts.free_disk_mib, facts.capacity.disk),

@@ -35,7 +35,7 @@ impl Approval {
         }
     }
 
-    pub(crate) fn anyway(&self, anyway: bool) -> Self {
+    pub(crate) fn with_anyway(&self, anyway: bool) -> Self {
         Self {
             anyway,
             confirm: self.confirm.clone(),

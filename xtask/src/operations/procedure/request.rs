@@ -3,10 +3,10 @@
 use jiff::ZonedDateTime;
 use lurus_spec::plan::Plan;
 use lurus_spec::plan::automation::{Automation, ParameterKind, Values};
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 use super::time;
-use crate::operations::members::{RunningCluster, named};
+use crate::operations::members::{RunningCluster, members_named};
 use crate::system::outcome::Failure;
 
 #[derive(Clone)]
@@ -15,12 +15,12 @@ pub(crate) struct Request {
     pub(super) command: &'static str,
     verb: String,
     /// What messages call it: `restore test`.
-    pub(crate) noun: String,
+    pub(crate) label: String,
     /// `None` for the only one that fits.
     pub(crate) subject: Option<String>,
     arguments: Values,
     /// The command line that asks for the same again.
-    pub(crate) typed: String,
+    pub(crate) command_line: String,
 }
 
 impl Request {
@@ -37,20 +37,20 @@ impl Request {
         Self {
             command,
             verb: verb.to_owned(),
-            noun: if command == "run" { verb } else { command }.to_owned(),
+            label: if command == "run" { verb } else { command }.to_owned(),
             subject: subject.map(str::to_owned),
             arguments: Values::new(),
-            typed: quoted(&Vec::from_iter(args.chain(["--on", cluster.on.name()]))),
+            command_line: shell_line(&Vec::from_iter(args.chain(["--on", cluster.target.name()]))),
         }
     }
 
     pub(crate) fn option(mut self, name: &str, value: Option<&str>) -> Self {
         if let Some(value) = value {
             self.arguments.insert(name.to_owned(), value.to_owned());
-            self.typed += &match self.command {
-                "run" => format!(" --set {name}={}", quoted(&[value])),
-                _ if value.starts_with('-') => format!(" --{name}={}", quoted(&[value])),
-                _ => format!(" --{name} {}", quoted(&[value])),
+            self.command_line += &match self.command {
+                "run" => format!(" --set {name}={}", shell_line(&[value])),
+                _ if value.starts_with('-') => format!(" --{name}={}", shell_line(&[value])),
+                _ => format!(" --{name} {}", shell_line(&[value])),
             };
         }
         self
@@ -74,7 +74,7 @@ impl Request {
     pub(crate) fn flag(mut self, name: &str, is_set: bool) -> Self {
         if is_set {
             self.arguments.insert(name.to_owned(), "yes".to_owned());
-            self.typed += &format!(" --{name}");
+            self.command_line += &format!(" --{name}");
         }
         self
     }
@@ -110,7 +110,7 @@ impl Request {
     pub(crate) fn candidates<'p>(&self, plan: &'p Plan) -> Result<Vec<&'p Automation>, Failure> {
         let all = plan.automations().map(|(_, automation)| automation);
         let mut found = Vec::from_iter(all.filter(|automation| automation.verb == self.verb));
-        let (cluster, noun, subjects) = (&plan.folder, &self.noun, subjects(&found));
+        let (cluster, noun, subjects) = (&plan.folder, &self.label, subjects(&found));
         found.retain(|automation| {
             self.subject
                 .as_ref()
@@ -137,25 +137,25 @@ impl Request {
 
     pub(super) fn choose<'p>(&self, plan: &'p Plan) -> Result<&'p Automation, Failure> {
         let candidates = self.candidates(plan)?;
-        let fitting = Vec::from_iter(
+        let matching = Vec::from_iter(
             candidates
                 .iter()
                 .copied()
                 .filter(|automation| self.matches(automation)),
         );
-        match fitting[..] {
+        match matching[..] {
             [] => {
                 let usages = candidates
                     .iter()
                     .filter_map(|automation| automation.usage(plan.folder.as_str()));
                 Err(Failure::Usage(format!(
                     "no {} takes just these options; use one of:\n  {}",
-                    self.noun,
+                    self.label,
                     Vec::from_iter(usages).join("\n  ")
                 )))
             }
             [first, ..]
-                if fitting
+                if matching
                     .iter()
                     .all(|automation| automation.subject == first.subject) =>
             {
@@ -164,7 +164,7 @@ impl Request {
             _ => Err(Failure::Usage(format!(
                 "{} has several stores: name {}",
                 plan.folder,
-                subjects(&fitting)
+                subjects(&matching)
             ))),
         }
     }
@@ -174,7 +174,7 @@ impl Request {
             automation
                 .parameters
                 .iter()
-                .filter(|parameter| parameter.kind != ParameterKind::Found)
+                .filter(|parameter| parameter.kind != ParameterKind::CheckOutput)
         };
         options()
             .all(|parameter| !parameter.is_required || self.arguments.contains_key(&parameter.name))
@@ -203,13 +203,13 @@ impl Request {
                 }
                 (Some(text), ParameterKind::Position) if is_position(text) => text.clone(),
                 (Some(text), ParameterKind::Time | ParameterKind::Position) => {
-                    let (time, note) =
-                        time::past(text, &ZonedDateTime::now()).map_err(|why| error(&why))?;
+                    let (time, note) = time::parse_past_time(text, &ZonedDateTime::now())
+                        .map_err(|why| error(&why))?;
                     notes.extend(note);
-                    time::for_programs(time)
+                    time::format_machine(time)
                 }
                 (Some(text), ParameterKind::Member) => {
-                    let members = named(plan, &automation.subject)?;
+                    let members = members_named(plan, &automation.subject)?;
                     let names = Vec::from_iter(members.iter().map(|(_, one)| one.name.as_str()));
                     if !names.contains(&text.as_str()) {
                         return Err(error(&format!("name {}", names.join(" or "))));
@@ -219,19 +219,20 @@ impl Request {
                 (Some(text), ParameterKind::Flag) if text != "yes" => {
                     return Err(error("write `yes`, or leave it out"));
                 }
-                (Some(text), ParameterKind::Text | ParameterKind::Flag | ParameterKind::Found) => {
-                    text.clone()
-                }
+                (
+                    Some(text),
+                    ParameterKind::Text | ParameterKind::Flag | ParameterKind::CheckOutput,
+                ) => text.clone(),
             };
             values.insert(name.clone(), value);
         }
-        notes += &echo(automation, &values);
+        notes += &describe_times(automation, &values);
         Ok((values, notes))
     }
 }
 
 /// A line for each time among the values, in UTC and in this machine's zone.
-pub(super) fn echo(automation: &Automation, values: &Values) -> String {
+pub(super) fn describe_times(automation: &Automation, values: &Values) -> String {
     let times = automation.parameters.iter().filter(|parameter| {
         matches!(
             parameter.kind,
@@ -239,7 +240,7 @@ pub(super) fn echo(automation: &Automation, values: &Values) -> String {
         )
     });
     let lines = times.filter_map(|parameter| {
-        let time = time::for_people(
+        let time = time::format_human(
             values.get(&parameter.name)?.parse().ok()?,
             &ZonedDateTime::now(),
         );

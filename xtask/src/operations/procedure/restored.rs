@@ -10,7 +10,7 @@ use lurus_spec::plan::automation::Values;
 pub(super) const PREFIX: &str = "restored.";
 
 /// The components that can be restored to a time.
-pub(super) fn stores(plan: &Plan) -> BTreeSet<&str> {
+pub(super) fn restorable_stores(plan: &Plan) -> BTreeSet<&str> {
     let all = plan.automations().map(|(_, automation)| automation);
     all.filter(|automation| {
         automation.verb == "restore" && automation.parameters.iter().any(|one| one.name == "to")
@@ -65,7 +65,7 @@ mod tests {
 
     #[test]
     fn each_store_has_its_time_and_its_gap() {
-        let stores = stores(&WITH_CACHE_BACKUPS.compiled[0].plans["hosts"]);
+        let stores = restorable_stores(&WITH_CACHE_BACKUPS.compiled[0].plans["hosts"]);
         let now = "2026-12-20T11:00:00Z".parse().ok();
         let mut values = Values::new();
         assert_eq!(summary(&stores, &values, now), "");

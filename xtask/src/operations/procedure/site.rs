@@ -4,20 +4,22 @@ use std::collections::BTreeSet;
 
 use lurus_spec::plan::Workload;
 use lurus_spec::plan::automation::{Effect, Preflight, Values};
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
 use super::Run;
 use crate::observe::journal::Journals;
-use crate::operations::rollout::{Extent, Options, Pass, Rollout, saved_images, uncommitted_files};
+use crate::operations::rollout::{
+    Options, Pass, Rollout, RolloutExtent, saved_images, uncommitted_files,
+};
 use crate::repo::commit::Checkout;
 use crate::repo::description::{self, Warnings};
 use crate::run::Consent;
-use crate::run::journal::RESUMES;
+use crate::run::journal::RESUME_PRELUDE;
 use crate::safety::{Exception, Waivers};
-use crate::secrets::{self, MissingPolicy, Scope, Scratch, guard};
+use crate::secrets::{self, MissingPolicy, Scope, ScratchCopy, guard};
 use crate::system::environment;
 use crate::system::outcome::{Failure, refuse};
-use crate::system::remote::each;
+use crate::system::remote::parallel_map;
 use crate::system::terminal::{WARNING, eprint, print};
 
 /// Refuses hosts that have data of the cluster, other than that of the component whose procedure this is.
@@ -34,9 +36,9 @@ pub(super) fn ensure_empty(run: &Run<'_>, journals: &Journals) -> Result<(), Fai
             .map(move |volume| Workload::volume(one, volume))
     });
     let volumes = BTreeSet::from_iter(volumes.map(|name| format!("{project}_{name}")));
-    let problems = each(&journals.remote_hosts(), |host| {
+    let problems = parallel_map(&journals.remote_hosts(), |host| {
         let list = "! command -v docker >/dev/null || sudo docker volume ls --quiet";
-        match run.cluster.ask(&quoted(&["ssh", host, list])) {
+        match run.cluster.query(&shell_line(&["ssh", host, list])) {
             Ok(listed) => listed
                 .lines()
                 .find(|name| volumes.contains(*name))
@@ -52,12 +54,17 @@ pub(super) fn ensure_empty(run: &Run<'_>, journals: &Journals) -> Result<(), Fai
   the hosts work, but data is wrong: `cargo xtask restore {0} STORE`",
         plan.folder
     );
-    refuse(problems.into_iter().flatten().collect()).map_err(|failure| failure.then(&advice))
+    refuse(problems.into_iter().flatten().collect()).map_err(|failure| failure.with_advice(&advice))
 }
 
 /// Refuses what the rollout would refuse in this repository, before the journal exists.
 pub(super) fn ensure_deployable(run: &Run<'_>) -> Result<(), Failure> {
-    with_rollout(run, Extent::SetUp, Consent::new(true, false), |_, _| Ok(()))
+    with_rollout(
+        run,
+        RolloutExtent::SetUp,
+        Consent::new(true, false),
+        |_, _| Ok(()),
+    )
 }
 
 /// Refuses a clone that lacks what opens the backups or decrypts the data in them. A rollout would generate other values.
@@ -67,7 +74,7 @@ pub(super) fn ensure_secrets(run: &Run<'_>) -> Result<Values, Failure> {
     let cluster = plan.folder.as_str();
     let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
     let compiled = &description.compiled[0];
-    let unsealed = Scratch::opened(workspace, compiled, Scope::Deployed)?;
+    let unsealed = ScratchCopy::with_unsealed(workspace, compiled, Scope::Deployed)?;
     let values = guard::values(
         unsealed.as_ref().map_or(workspace, |copy| &copy.workspace),
         compiled,
@@ -75,7 +82,8 @@ pub(super) fn ensure_secrets(run: &Run<'_>) -> Result<Values, Failure> {
 
     let keys = secrets::data_secrets(compiled).keys;
     let of_backups = plan.secrets.iter().filter(|secret| {
-        run.component() == Some(&secret.owner) && (secret.in_data || secret.given.is_some())
+        run.component() == Some(&secret.owner)
+            && (secret.is_stored_in_data || secret.given.is_some())
     });
     let mut missing = keys.clone();
     missing.extend(of_backups.map(|secret| secret.name.env_name().to_string()));
@@ -129,7 +137,7 @@ pub(super) fn preflight(
     if ended.status.code() == Some(1) {
         let advice = "if the backup disk has survived, or only the hosts may read the backups, \
                       add `--anyway`";
-        return refuse(vec![why]).map_err(|failure| failure.then(advice));
+        return refuse(vec![why]).map_err(|failure| failure.with_advice(advice));
     }
     print(&String::from_utf8_lossy(&ended.stdout))?;
     if !ended.status.success() {
@@ -143,12 +151,14 @@ pub(super) fn preflight(
 
 pub(super) fn roll_out(run: &Run<'_>, effect: Effect) -> Result<(), Failure> {
     let extent = if effect == Effect::SetUp {
-        Extent::SetUp
+        RolloutExtent::SetUp
     } else {
-        Extent::Rest
+        RolloutExtent::Rest
     };
     with_rollout(run, extent, Consent::GIVEN, |rollout, options| {
-        rollout.run(options, &|between| between.plans[options.on.name()].clone())
+        rollout.run(options, &|between| {
+            between.plans[options.target.name()].clone()
+        })
     })
 }
 
@@ -164,7 +174,7 @@ pub(super) fn resend_secrets(run: &Run<'_>) -> Result<(), Failure> {
         run.workspace,
         &description.compiled[0],
         Scope::Deployed,
-        MissingPolicy::Named,
+        MissingPolicy::Report,
     )?;
     let plan = &run.cluster.plan;
     let readers = plan
@@ -172,7 +182,7 @@ pub(super) fn resend_secrets(run: &Run<'_>) -> Result<(), Failure> {
         .filter(|(group, _)| group.secrets().next().is_some());
     for host in BTreeSet::from_iter(readers.map(|(_, one)| one.host.as_str())) {
         run.cluster
-            .ask(&Hosts::upload(plan, host, ".env"))
+            .query(&Hosts::upload(plan, host, ".env"))
             .map_err(Failure::Machine)?;
     }
     Ok(())
@@ -180,7 +190,7 @@ pub(super) fn resend_secrets(run: &Run<'_>) -> Result<(), Failure> {
 
 fn with_rollout(
     run: &Run<'_>,
-    extent: Extent,
+    extent: RolloutExtent,
     consent: Consent,
     work: impl FnOnce(&Rollout<'_>, &Options) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
@@ -191,19 +201,19 @@ fn with_rollout(
     );
     let description = description::compiled(workspace, Some(cluster), Warnings::Hidden)?;
     description.ensure_fresh(workspace)?;
-    Waivers::default().decide(uncommitted_files(workspace, cluster)?)?;
+    Waivers::default().ensure_waived(uncommitted_files(workspace, cluster)?)?;
     let options = Options {
-        on: run.cluster.on,
+        target: run.cluster.target,
         consent,
         waivers: Exception::SiteRestore.into(),
         checkout: Checkout::of(workspace, cluster),
-        from: None,
+        former_host: None,
         rolls_back: false,
         starts_empty: true,
         extent,
     };
     let mut shell = run.cluster.deploy_shell();
-    shell.prelude += RESUMES;
+    shell.prelude += RESUME_PRELUDE;
     let images = run.images.map(|folder| saved_images(folder, cluster, plan));
     let rollout = Rollout {
         workspace,
@@ -212,7 +222,7 @@ fn with_rollout(
         plan,
         shell: &shell,
         images: &images.transpose()?.unwrap_or_default(),
-        without: &[],
+        down_hosts: &[],
         timeout: None,
         skips_migrations: false,
         pass: &Pass::default(),

@@ -12,14 +12,14 @@ use crate::backend::shell::Shell;
 use crate::observe::journal::{Attempt, Journals};
 use crate::observe::selectors::MemberResolver;
 use crate::observe::{Observer, Topic};
-use crate::planner::procedure::{Outline, Procedure, StepObservation, is_rollout, label};
+use crate::planner::procedure::{PhaseOutline, Procedure, StepObservation, is_rollout, label};
 use crate::run::journal::JournalFiles;
 use crate::run::{Operation, StepFailure};
 use crate::safety::{CheckedPlan, State};
 use crate::step::Stage;
 use crate::system::outcome::{Failure, refuse};
 use crate::system::remote;
-use crate::system::terminal::{WARNING, eprint, is_agreed, print};
+use crate::system::terminal::{WARNING, confirm, eprint, print};
 
 /// The checks at the beginning. They run before the question, and refuse by failing.
 pub(super) struct Checks<'a> {
@@ -37,11 +37,11 @@ impl Operation for Checks<'_> {
         }
     }
 
-    fn succeeded(&mut self, _: usize, _: &Stage, output: &str) -> Result<(), Failure> {
+    fn on_stage_success(&mut self, _: usize, _: &Stage, output: &str) -> Result<(), Failure> {
         read_output(self.procedure, output, self.values)
     }
 
-    fn failed(
+    fn on_stage_failure(
         &mut self,
         _: usize,
         _: &Stage,
@@ -55,7 +55,9 @@ impl Operation for Checks<'_> {
         if !notes.is_empty() {
             eprint(&format!("{}\n", notes.trim_start()));
         }
-        let hint = stopped.is_unknown.then(|| self.procedure.on.other_target());
+        let hint = stopped
+            .is_outcome_unknown
+            .then(|| self.procedure.on.other_target_hint());
         refuse(vec![why.to_owned() + hint.unwrap_or_default()])
     }
 }
@@ -64,7 +66,7 @@ impl Operation for Checks<'_> {
 pub(super) struct Steps<'a> {
     pub(super) run: &'a Run<'a>,
     pub(super) procedure: &'a Procedure<'a>,
-    pub(super) outline: &'a [Outline<'a>],
+    pub(super) outline: &'a [PhaseOutline<'a>],
     pub(super) listing: String,
     pub(super) values: Values,
     /// As the steps so far have left it.
@@ -74,8 +76,8 @@ pub(super) struct Steps<'a> {
     pub(super) resends_secrets: bool,
     pub(super) anyway: bool,
     /// Whether the operator has agreed to everything in advance.
-    pub(super) is_agreed: bool,
-    pub(super) began: Option<Instant>,
+    pub(super) is_preapproved: bool,
+    pub(super) started_at: Option<Instant>,
 }
 
 impl Operation for Steps<'_> {
@@ -83,12 +85,12 @@ impl Operation for Steps<'_> {
         Some(self.listing.clone())
     }
 
-    fn values(&self) -> Values {
+    fn journal_values(&self) -> Values {
         self.values.clone()
     }
 
     fn begin(&mut self, phase: usize) -> Result<Option<CheckedPlan>, Failure> {
-        self.began.get_or_insert_with(Instant::now);
+        self.started_at.get_or_insert_with(Instant::now);
         if let Some((files, attempt)) = self.attempt.take() {
             warn_if(files.begin_attempt(attempt));
         }
@@ -98,22 +100,24 @@ impl Operation for Steps<'_> {
         let Some(step) = self.outline[phase].step else {
             return Ok(None);
         };
-        if let Some(question) = step.prompt.filter(|_| !self.is_agreed)
-            && !is_agreed(question)?
+        if let Some(question) = step.prompt.filter(|_| !self.is_preapproved)
+            && !confirm(question)?
         {
-            self.stop(phase, step, "the answer was not `y`", false)?;
+            self.handle_failure(phase, step, "the answer was not `y`", false)?;
         }
         let stages = match is_rollout(step) {
             true => site::roll_out(self.run, step.effect).map(|()| Vec::new())?,
-            false => stages(self.run, self.procedure, step, &self.values)
-                .or_else(|why| self.stop(phase, step, &why, false).map(|()| Vec::new()))?,
+            false => stages(self.run, self.procedure, step, &self.values).or_else(|why| {
+                self.handle_failure(phase, step, &why, false)
+                    .map(|()| Vec::new())
+            })?,
         };
         let plan = self.procedure.check(take(&mut self.cluster), stages)?;
-        self.cluster = plan.after();
+        self.cluster = plan.state_after();
         Ok(Some(plan))
     }
 
-    fn succeeded(&mut self, phase: usize, _: &Stage, output: &str) -> Result<(), Failure> {
+    fn on_stage_success(&mut self, phase: usize, _: &Stage, output: &str) -> Result<(), Failure> {
         let effect = self.outline[phase].step.map(|step| step.effect);
         if matches!(effect, Some(Effect::Healthy | Effect::Restart)) {
             return Ok(());
@@ -121,7 +125,7 @@ impl Operation for Steps<'_> {
         read_output(self.procedure, output, &mut self.values)
     }
 
-    fn failed(
+    fn on_stage_failure(
         &mut self,
         phase: usize,
         _: &Stage,
@@ -129,13 +133,13 @@ impl Operation for Steps<'_> {
         failure: Failure,
     ) -> Result<(), Failure> {
         let step = self.outline[phase].step.ok_or(failure)?;
-        self.stop(phase, step, &stopped.reason, stopped.is_unknown)
+        self.handle_failure(phase, step, &stopped.reason, stopped.is_outcome_unknown)
     }
 }
 
 impl Steps<'_> {
     /// Fails, unless the step is a precaution that the operator can do without.
-    fn stop(
+    fn handle_failure(
         &self,
         phase: usize,
         step: &AutomatedStep,
@@ -143,7 +147,7 @@ impl Steps<'_> {
         is_unknown: bool,
     ) -> Result<(), Failure> {
         let why = without_noise(&with_cluster(self.procedure, why)).join("\n  ");
-        if step.effect == Effect::Trial && self.anyway && !is_unknown {
+        if step.effect == Effect::Precaution && self.anyway && !is_unknown {
             eprint(&format!(
                 "{WARNING}warning:{WARNING:#} going on without this step: {why}\n"
             ));
@@ -151,8 +155,8 @@ impl Steps<'_> {
         }
         let (number, label) = (number(self.procedure, &self.outline[phase]), label(step));
         let failure = Failure::Machine(format!("stopped at step {number}, {label}:\n  {why}"));
-        Err(match step.effect == Effect::Trial {
-            true => failure.then("to go on without this step, add `--anyway`"),
+        Err(match step.effect == Effect::Precaution {
+            true => failure.with_advice("to go on without this step, add `--anyway`"),
             false => failure,
         })
     }
@@ -167,8 +171,12 @@ pub(super) fn warn_if(write_result: Result<(), Failure>) {
     }
 }
 
-pub(super) fn number(procedure: &Procedure<'_>, phase: &Outline<'_>) -> String {
-    format!("{}/{}", phase.checkpoint.done + 1, procedure.steps().len())
+pub(super) fn number(procedure: &Procedure<'_>, phase: &PhaseOutline<'_>) -> String {
+    format!(
+        "{}/{}",
+        phase.checkpoint.completed_steps + 1,
+        procedure.steps().len()
+    )
 }
 
 /// Observes what a step depends on, and plans it.
@@ -180,7 +188,7 @@ fn stages(
 ) -> Result<Vec<Stage>, String> {
     let mut seen = observe(procedure, &run.shell, step, values)?;
     if let Some(source) = run.source.filter(|_| step.effect == Effect::Stream) {
-        seen.sender = Some(sender(source, procedure, step, values)?);
+        seen.sender_command = Some(sender_command(source, procedure, step, values)?);
     }
     let (stages, warning) = procedure.stages(step, values, &seen)?;
     if let Some(warning) = warning {
@@ -197,32 +205,35 @@ fn observe<'p>(
 ) -> Result<StepObservation<'p>, String> {
     let picker = MemberResolver {
         plan: procedure.plan,
-        on: procedure.on,
+        target: procedure.on,
         shell,
-        down: &procedure.down(),
+        down_hosts: &procedure.unavailable_hosts(),
     };
     let mut seen = StepObservation::default();
-    for (pick, group, named) in procedure.picks(step, values)? {
+    for (pick, group, named) in procedure.member_selectors(step, values)? {
         let found = picker.find(pick, group, named)?;
-        seen.picked.push((pick, named, found));
+        seen.selected_members.push((pick, named, found));
     }
     if step.effect == Effect::Restart {
-        let members = seen.picked.iter().filter_map(|(.., found)| *found);
-        seen.running = running(procedure, shell, members)?;
+        let members = seen
+            .selected_members
+            .iter()
+            .filter_map(|(.., found)| *found);
+        seen.running = running_members(procedure, shell, members)?;
     }
     Ok(seen)
 }
 
 /// The members that run on the hosts of these.
-pub(super) fn running<'m>(
+pub(super) fn running_members<'m>(
     procedure: &Procedure<'_>,
     shell: &Shell<'_>,
     members: impl Iterator<Item = &'m Member>,
 ) -> Result<BTreeSet<String>, String> {
-    let down = procedure.down();
+    let down = procedure.unavailable_hosts();
     let mut hosts = BTreeSet::from_iter(members.map(|member| member.host.as_str()));
     hosts.retain(|host| down.iter().all(|down| down != host));
-    let observer = Observer::new(procedure.plan, procedure.on, shell).only(hosts);
+    let observer = Observer::new(procedure.plan, procedure.on, shell).with_hosts(hosts);
     let states = observer
         .observe(&[Topic::Containers])
         .all_states(procedure.plan);
@@ -232,8 +243,9 @@ pub(super) fn running<'m>(
 }
 
 /// The members that somebody has stopped. One that keeps crashing is not among them.
-pub(super) fn stopped(procedure: &Procedure<'_>, shell: &Shell<'_>) -> Vec<String> {
-    let observer = Observer::new(procedure.plan, procedure.on, shell).without(&procedure.down());
+pub(super) fn stopped_members(procedure: &Procedure<'_>, shell: &Shell<'_>) -> Vec<String> {
+    let observer = Observer::new(procedure.plan, procedure.on, shell)
+        .without_hosts(&procedure.unavailable_hosts());
     let observed = observer.observe(&[Topic::Containers]);
     let containers = observed.hosts.values().flat_map(|facts| &facts.containers);
     let stopped = containers.filter(|one| one.container.state == "exited");
@@ -249,7 +261,7 @@ pub(super) fn stopped(procedure: &Procedure<'_>, shell: &Shell<'_>) -> Vec<Strin
 }
 
 /// The line that feeds a stream from the other cluster through this machine.
-fn sender(
+fn sender_command(
     source: &Run<'_>,
     receiving: &Procedure<'_>,
     step: &AutomatedStep,
@@ -284,7 +296,7 @@ fn read_output(
             let mut parameters = procedure.automation.parameters.iter();
             values.get(name).is_none_or(String::is_empty)
                 || name.starts_with(restored::PREFIX)
-                || parameters.any(|one| one.name == name && one.kind == ParameterKind::Found)
+                || parameters.any(|one| one.name == name && one.kind == ParameterKind::CheckOutput)
         });
         match found {
             Some((name, value)) => drop(values.insert(name.to_owned(), value.to_owned())),

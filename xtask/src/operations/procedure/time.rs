@@ -5,12 +5,15 @@ use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, ZonedDateTime};
 
 /// A time that is not after `now`, with a line about what was assumed.
-pub(crate) fn past(text: &str, now: &ZonedDateTime) -> Result<(Timestamp, Option<String>), String> {
+pub(crate) fn parse_past_time(
+    text: &str,
+    now: &ZonedDateTime,
+) -> Result<(Timestamp, Option<String>), String> {
     let (time, note) = read(text.trim(), now)?;
     match time > now.timestamp() {
         true => Err(format!(
             "{} is in the future; it is {} now",
-            for_people(time, now),
+            format_human(time, now),
             now.timestamp().strftime("%F %T UTC")
         )),
         false => Ok((time, note)),
@@ -38,7 +41,7 @@ fn read(text: &str, now: &ZonedDateTime) -> Result<(Timestamp, Option<String>), 
             .map_err(|_| error())?;
         return Ok((time.timestamp(), None));
     }
-    if let Some(reordered) = of_date(text) {
+    if let Some(reordered) = parse_date_output(text) {
         return read(&reordered, now);
     }
     // `date` and `git log` put a space before the offset.
@@ -82,7 +85,7 @@ fn read(text: &str, now: &ZonedDateTime) -> Result<(Timestamp, Option<String>), 
 }
 
 /// What `date` prints, as `2026-12-20 14:05:00 UTC`.
-fn of_date(text: &str) -> Option<String> {
+fn parse_date_output(text: &str) -> Option<String> {
     let [_, month, day, clock, zone, year] = Vec::from_iter(text.split_whitespace())[..] else {
         return None;
     };
@@ -120,7 +123,7 @@ fn wall_clock(text: &str, now: &ZonedDateTime) -> Option<DateTime> {
     ))
 }
 
-pub(super) fn for_programs(time: Timestamp) -> String {
+pub(super) fn format_machine(time: Timestamp) -> String {
     let format = match time.subsec_microsecond() {
         0 => "%F %T+00",
         _ => "%F %T%.6f+00",
@@ -128,7 +131,7 @@ pub(super) fn for_programs(time: Timestamp) -> String {
     time.strftime(format).to_string()
 }
 
-pub(super) fn for_people(time: Timestamp, now: &ZonedDateTime) -> String {
+pub(super) fn format_human(time: Timestamp, now: &ZonedDateTime) -> String {
     let local = time.to_zoned_datetime(now.time_zone().clone());
     format!(
         "{} ({} local time)",
@@ -167,18 +170,18 @@ mod tests {
             "2026-12-20 15:05:00 CET",
             "Sun Dec 20 15:05:00 CET 2026",
         ] {
-            let (time, note) = past(text, &now()).unwrap();
+            let (time, note) = parse_past_time(text, &now()).unwrap();
             assert_eq!(
-                (for_programs(time).as_str(), note),
+                (format_machine(time).as_str(), note),
                 ("2026-12-20 14:05:00+00", None),
                 "{text}"
             );
             assert_eq!(
-                for_people(time, &now()),
+                format_human(time, &now()),
                 "2026-12-20 14:05:00 UTC (2026-12-20 15:05:00 +01:00 local time)"
             );
         }
-        let read = |text| for_programs(past(text, &now()).unwrap().0);
+        let read = |text| format_machine(parse_past_time(text, &now()).unwrap().0);
         assert_eq!(read("an hour ago"), "2026-12-20 13:15:00+00");
         assert_eq!(
             read("yesterday 9:05:01.25 UTC"),
@@ -198,10 +201,11 @@ mod tests {
             ("14:05+03 UTC", "not a time"),
             ("99999 years ago", "not a time"),
         ] {
-            let message = past(text, &now()).unwrap_err();
+            let message = parse_past_time(text, &now()).unwrap_err();
             assert!(message.contains(why), "{message}");
         }
-        let (_, note) = past("2026-12-20 14:05", &now().with_time_zone(TimeZone::UTC)).unwrap();
+        let (_, note) =
+            parse_past_time("2026-12-20 14:05", &now().with_time_zone(TimeZone::UTC)).unwrap();
         assert!(note.unwrap().contains("read as UTC"));
     }
 }

@@ -2,19 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lurus_spec::settings::resized::recorded;
+use lurus_spec::settings::resized::recorded_values;
 use lurus_spec::settings::{NAME, Record, Subject};
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::k3s::K3s;
 
 use super::{Options, Rollout};
 use crate::changes::danger::{
-    Consents, Danger, DangerKey, Obstacle, allow_generated_command, dangers, of_settings,
+    Consents, Danger, DangerKey, Obstacle, allow_generated_command, dangers, setting_dangers,
 };
 use crate::observe::facts::HostFacts;
 use crate::observe::hosts::Observed;
 use crate::planner::rollout::compare::compare;
-use crate::repo::commit::uncommitted;
+use crate::repo::commit::list_uncommitted;
 use crate::safety::{Refusal, Risk, Waivers};
 use crate::system::outcome::{Failure, refuse};
 use crate::system::target::On;
@@ -27,11 +27,12 @@ impl Rollout<'_> {
         options: &Options,
         observed: &Observed,
     ) -> Result<String, Failure> {
-        let mut found = match options.on {
+        let mut found = match options.target {
             On::K3s => self.dangers_since_deployment(options, &observed.hosts),
             On::Hosts | On::Local => self.dangers_to_hosts(observed)?,
         };
-        found.retain(|danger| subject(danger).is_none_or(|item| self.deploys(options.on, item)));
+        found
+            .retain(|danger| subject(danger).is_none_or(|item| self.deploys(options.target, item)));
         self.ensure_allowed(options, found)
     }
 
@@ -40,12 +41,12 @@ impl Rollout<'_> {
         if let Subject::Image(name) = subject {
             return K3s.upgrades().iter().all(|item| item.image != name);
         }
-        !recorded(&self.compiled.record, subject, "omit").contains(&on.name())
+        !recorded_values(&self.compiled.record, subject, "omit").contains(&on.name())
     }
 
     fn dangers_since(&self, settings: &str) -> Vec<Danger> {
         let changes = Record::parse(settings).changes(&self.compiled.record);
-        of_settings(self.compiled, &changes)
+        setting_dangers(self.compiled, &changes)
     }
 
     fn dangers_to_hosts(&self, observed: &Observed) -> Result<Vec<Danger>, Failure> {
@@ -63,7 +64,7 @@ impl Rollout<'_> {
         // The comparison has the settings of one host, and others may be at other commits.
         let mut by_settings: BTreeMap<&str, Vec<(&str, &HostFacts)>> = BTreeMap::new();
         for (host, facts) in &observed.hosts {
-            if let Some(settings) = facts.runs.get(NAME) {
+            if let Some(settings) = facts.running_files.get(NAME) {
                 by_settings.entry(settings).or_default().push((host, facts));
             }
         }
@@ -81,11 +82,11 @@ impl Rollout<'_> {
 
     /// Whether a host has members of a subject. COMPAT(0.5.0): the other hosts may have outdated settings.
     fn affects(&self, subject: &Subject, host: &str, facts: &HostFacts) -> bool {
-        let mut here = self
+        let mut host_members = self
             .plan
             .members()
             .filter(|(_, one)| one.host.as_str() == host);
-        here.any(|(group, member)| match subject {
+        host_members.any(|(group, member)| match subject {
             Subject::Component(name) => group.component.as_str() == name,
             Subject::Image(name) => {
                 let mut pins = self.plan.inventory.images().iter();
@@ -103,7 +104,9 @@ impl Rollout<'_> {
         options: &Options,
         hosts: &BTreeMap<String, HostFacts>,
     ) -> Vec<Danger> {
-        let deployed = hosts.values().filter_map(|facts| facts.history.deployed());
+        let deployed = hosts
+            .values()
+            .filter_map(|facts| facts.history.last_deployment());
         let commits = BTreeMap::from_iter(deployed.map(|(_, commit)| (&commit.hash, commit)));
         let mut found = Vec::new();
         for commit in commits.into_values() {
@@ -130,11 +133,14 @@ impl Rollout<'_> {
         if found.is_empty() {
             return Ok(String::new());
         }
-        let (generated, known_as) = (options.checkout.generated(), self.compiled.known_as());
-        Consents::read(generated)?.apply(known_as, &self.compiled.record, &mut found);
+        let (generated, deployed_name) = (
+            options.checkout.generated_files(),
+            self.compiled.deployed_name(),
+        );
+        Consents::read(generated)?.apply(deployed_name, &self.compiled.record, &mut found);
         let mut notes = decide(&found, options.waivers)?;
-        let files = uncommitted(&Consents::folder(generated).join(known_as))?;
-        notes.extend(options.waivers.decide(files.first().map(|file| {
+        let files = list_uncommitted(&Consents::folder(generated).join(deployed_name))?;
+        notes.extend(options.waivers.ensure_waived(files.first().map(|file| {
             let advice = "commit it, so that others see what was allowed";
             Refusal::new(
                 Risk::Uncommitted,
@@ -175,7 +181,7 @@ fn decide(dangers: &[Danger], waivers: Waivers) -> Result<Vec<String>, Failure> 
     }
     // No consent would help, so none is suggested.
     refuse(impossible)?;
-    let notes = waivers.sort_out(manual, &mut others);
+    let notes = waivers.partition_refusals(manual, &mut others);
     let missing = Vec::from_iter(dangers.iter().filter(|danger| danger.allowed.is_none()));
     for danger in &missing {
         others.push(format!("a {} is not allowed: {}", danger.kind, danger.text));

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use camino::Utf8PathBuf;
 use fs_err as fs;
 use lurus_spec::plan::Workload;
-use lurus_spec::settings::resized::recorded;
+use lurus_spec::settings::resized::recorded_values;
 use lurus_spec::settings::{NAME, Subject};
 
 use super::{Options, Rollout};
@@ -30,14 +30,14 @@ impl Rollout<'_> {
         let is_empty = observed
             .machines()
             .all(|(_, facts)| facts.containers.is_empty() && facts.volumes.is_disjoint(&volumes));
-        let disposable = recorded(&self.compiled.record, &Subject::Cluster, "disposable");
+        let disposable = recorded_values(&self.compiled.record, &Subject::Cluster, "disposable");
         let has_value = !volumes.is_empty() && disposable.is_empty();
-        if options.on != On::Hosts || options.starts_empty || !is_empty || !has_value {
+        if options.target != On::Hosts || options.starts_empty || !is_empty || !has_value {
             return Ok(String::new());
         }
 
-        let consents = Consents::read(options.checkout.generated())?;
-        let left = consents.abandoned_volumes(self.compiled.known_as());
+        let consents = Consents::read(options.checkout.generated_files())?;
+        let left = consents.abandoned_volumes(self.compiled.deployed_name());
         let left = left.filter(|(host, volume)| {
             volumes.contains(*volume) && !observed.hosts.contains_key(*host)
         });
@@ -72,7 +72,7 @@ impl Rollout<'_> {
         );
         refuse(vec![format!("{cluster} would start empty, and {why}")])
             .map(|()| String::new())
-            .map_err(|failure| failure.then(&advice))
+            .map_err(|failure| failure.with_advice(&advice))
     }
 
     /// Notes in this clone that the cluster has run.
@@ -87,7 +87,12 @@ impl Rollout<'_> {
 
     /// Whether the cluster's first commit was made in another clone, or too long ago for the reflog.
     fn is_foreign_clone(&self, options: &Options) -> bool {
-        let git = |arguments: &[&str]| Git(options.checkout.generated()).ask(arguments).ok()?.ok();
+        let git = |arguments: &[&str]| {
+            Git(options.checkout.generated_files())
+                .try_run(arguments)
+                .ok()?
+                .ok()
+        };
         let settings = format!("{}/{NAME}", self.plan.folder);
         let commits = git(&["log", "--format=%H", "--", &settings]).unwrap_or_default();
         let Some(first) = commits.lines().next_back() else {
@@ -104,9 +109,9 @@ impl Rollout<'_> {
     /// It is in git's own folder, which `git clean` leaves alone and all work trees share.
     fn deployment_mark(&self, options: &Options) -> Option<Utf8PathBuf> {
         options.checkout.head.as_ref()?;
-        let generated = options.checkout.generated();
+        let generated = options.checkout.generated_files();
         let folder = Git(generated)
-            .ask(&["rev-parse", "--git-common-dir"])
+            .try_run(&["rev-parse", "--git-common-dir"])
             .ok()?
             .ok()?;
         let name = format!("{}.deployed", self.plan.identity().project());

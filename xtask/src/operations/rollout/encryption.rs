@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use lurus_spec::literal::Name;
 use lurus_spec::model::Encryption;
 use lurus_spec::plan::Plan;
-use lurus_spec::targets::encryption::{clients_before_authentication, states};
+use lurus_spec::targets::encryption::{clients_before_authentication, parse_states};
 
 use super::{Options, Rollout};
 use crate::observe::facts::HostFacts;
@@ -33,12 +33,12 @@ impl Rollout<'_> {
                 "{needs}: change the encryption in another rollout"
             )])?;
         }
-        if options.consent.script().is_some() {
+        if options.consent.script_path().is_some() {
             refuse(vec![format!(
                 "{needs}, and a script takes one: move one host at a time, or leave out `--plan`"
             )])?;
         }
-        Ok(placements.into_iter().map(Pass::placing).collect())
+        Ok(placements.into_iter().map(Pass::for_placement).collect())
     }
 
     /// The steps of encryption between what runs and what is described; none if they are the same.
@@ -47,25 +47,25 @@ impl Rollout<'_> {
         options: &Options,
         hosts: &BTreeMap<String, HostFacts>,
     ) -> Result<Vec<Pass>, Failure> {
-        let answer = match options.on {
-            On::K3s => self.meet_kubernetes(hosts)?,
+        let answer = match options.target {
+            On::K3s => self.ensure_kubectl_access(hosts)?,
             On::Hosts | On::Local => {
                 let answers = hosts.values().map(|facts| facts.encryption.as_str());
                 answers.collect::<Vec<_>>().join("\n")
             }
         };
-        let running = states(self.plan, &answer);
+        let running = parse_states(self.plan, &answer);
         let mut passes = encryption::passes(self.plan, &running, &self.pending_encryption(hosts));
         let Some(first) = passes.first() else {
             return Ok(passes);
         };
-        if !self.without.is_empty() {
+        if !self.down_hosts.is_empty() {
             refuse(vec![format!(
                 "a change of encryption needs every host: take it out of the commit until {} is back",
-                self.without.join(", ")
+                self.down_hosts.join(", ")
             )])?;
         }
-        let is_script = options.consent.script().is_some();
+        let is_script = options.consent.script_path().is_some();
         if is_script && passes.len() > 1 {
             refuse(vec![format!(
                 "a script takes one step of encryption, and {} needs {}: \
@@ -78,7 +78,7 @@ impl Rollout<'_> {
         // Other changes come first and alone, unless a step is under way.
         let is_settled = running.values().all(|states| states.len() == 1);
         if is_settled && !is_script && self.pending_encryption(hosts).is_empty() {
-            passes.insert(0, first.before());
+            passes.insert(0, first.starting_pass());
         }
         Ok(passes)
     }
@@ -89,16 +89,18 @@ impl Rollout<'_> {
         options: &Options,
         hosts: &BTreeMap<String, HostFacts>,
     ) -> Result<Plan, Failure> {
-        let running = match options.on {
+        let running = match options.target {
             // Such a pass updates all clients first anyway.
-            _ if self.pass.is_falling() => String::new(),
-            On::K3s => self.meet_kubernetes(hosts)?,
+            _ if self.pass.is_downgrade() => String::new(),
+            On::K3s => self.ensure_kubectl_access(hosts)?,
             // A store that is stopped has to start before its clients.
             On::Hosts | On::Local => {
                 let lines = hosts.values().flat_map(|facts| {
                     let lines = facts.encryption.lines();
                     lines.filter(move |line| {
-                        line.split(' ').next().is_some_and(|name| facts.runs(name))
+                        line.split(' ')
+                            .next()
+                            .is_some_and(|name| facts.is_running(name))
                     })
                 });
                 lines.collect::<Vec<_>>().join("\n")
@@ -114,7 +116,7 @@ impl Rollout<'_> {
     ) -> BTreeMap<Name, Encryption> {
         let begun = self.plan.members().filter_map(|(workload, member)| {
             let facts = hosts.get(member.host.as_str())?;
-            let [before, now] = [&facts.before, &facts.described]
+            let [before, now] = [&facts.running_services, &facts.described_services]
                 .map(|file| Some(file.services.get(member.name.as_str())?.encryption()));
             (before? != now?).then(|| Some((workload.component.clone(), now?)))?
         });

@@ -12,13 +12,13 @@ use crate::observe::hosts::Observed;
 use crate::observe::member_lists;
 use crate::observe::secrets::LocalSecrets;
 use crate::observe::{Observer, Query, Topic};
-use crate::operations::rollout::{Extent, Options, Rollout};
-use crate::planner::rollout::moving::{self, Moving};
+use crate::operations::rollout::{Options, Rollout, RolloutExtent};
+use crate::planner::rollout::moving::{self, MovePlanner};
 use crate::planner::rollout::{Differences, Planner, certificates};
 use crate::safety::{CheckedPlan, Exception, admission, removal};
 use crate::system::outcome::Failure;
 use crate::system::outcome::refuse;
-use crate::system::remote::{self, each};
+use crate::system::remote::{self, parallel_map};
 use crate::system::target::On;
 use crate::system::terminal::{WARNING, eprint};
 
@@ -37,27 +37,28 @@ impl Rollout<'_> {
         secrets: &'p LocalSecrets,
     ) -> Planner<'p> {
         // Whatever else has changed had a pass of its own.
-        let needs_no_person = self.pass.moves() && options.consent.script().is_none();
+        let is_automatic =
+            self.pass.changes_encryption() && options.consent.script_path().is_none();
         Planner {
             compiled: self.compiled,
             plan: self.plan,
             images: self.images,
-            without: self.without,
-            timeout: self.timeout,
+            down_hosts: self.down_hosts,
+            readiness_timeout: self.timeout,
             skips_migrations: self.skips_migrations,
             pass: self.pass,
             secrets,
             waivers: options
                 .waivers
-                .and(needs_no_person.then_some(Exception::Encryption)),
+                .with_exception(is_automatic.then_some(Exception::Encryption)),
             starts_empty: options.starts_empty,
-            needs_no_person,
+            automates_manual_steps: is_automatic,
             extent: options.extent,
         }
     }
 
     /// The checked stages that bring hosts with Compose to today's files; none if they run with them.
-    pub(crate) fn change_hosts(
+    pub(crate) fn host_stages(
         &self,
         options: &Options,
         observed: &Observed,
@@ -68,21 +69,21 @@ impl Rollout<'_> {
         let change = planner.change(observed, &differences)?;
 
         // Only what the change touches is asked, so that a release does not wait for a store that hangs.
-        let mut questions = Query::roles(planner.possible_primaries(observed, &change));
+        let mut queries = Query::roles(planner.possible_primaries(observed, &change));
         if planner.watches_alerts(observed, &change) {
-            questions.extend(Query::alerts(self.plan, |one| observed.runs(one)));
+            queries.extend(Query::alerts(self.plan, |one| observed.is_running(one)));
         }
         let containers = observed.machines().flat_map(|(_, facts)| &facts.containers);
         let present = containers
             .map(|one| one.container.service.as_str())
             .collect();
         let mut removals = removal::queries(self.plan, &present);
-        removals.retain(|question| observed.runs(question.member));
-        questions.extend(removals);
+        removals.retain(|query| observed.is_running(query.member));
+        queries.extend(removals);
         let mut observed = observed.clone();
-        Observer::new(self.plan, On::Hosts, self.shell).ask(&mut observed, &questions);
+        Observer::new(self.plan, On::Hosts, self.shell).query(&mut observed, &queries);
         refuse(removal::refusals(self.plan, &present, &observed))?;
-        let mut notes = self.survey(&Vec::from_iter(change.set_ups()), planner.waivers)?;
+        let mut notes = self.survey(&Vec::from_iter(change.hosts_to_set_up()), planner.waivers)?;
         for (host, facts) in &mut observed.hosts {
             facts.set_up_notes = notes.remove(host).unwrap_or_default();
         }
@@ -99,14 +100,14 @@ impl Rollout<'_> {
         observed: &Observed,
         departures: &Departures<'_>,
     ) -> BTreeMap<String, Size> {
-        let moving = Moving {
+        let moving = MovePlanner {
             plan: self.plan,
             observed,
             departures,
             leaders: &BTreeSet::new(),
         };
-        let sizes = each(&moving.size_queries(), |(volume, line)| {
-            let kibibytes: u64 = self.shell.ask(line).ok()?.trim().parse().ok()?;
+        let sizes = parallel_map(&moving.size_queries(), |(volume, line)| {
+            let kibibytes: u64 = self.shell.query(line).ok()?.trim().parse().ok()?;
             Some((
                 volume.clone(),
                 Size::of_bytes(kibibytes.saturating_mul(1024)),
@@ -117,7 +118,7 @@ impl Rollout<'_> {
 
     /// The component in which a new certificate can be tried.
     fn first_healthy(&self, checks: &[(Name, Vec<String>)]) -> Option<Name> {
-        let passes = |line: &String| self.shell.ask(line).is_ok();
+        let passes = |line: &String| self.shell.query(line).is_ok();
         let healthy = checks.iter().find(|(_, lines)| lines.iter().all(passes));
         if healthy.is_none() && !checks.is_empty() {
             eprint(&format!(
@@ -130,22 +131,22 @@ impl Rollout<'_> {
 
     pub(crate) fn observe(&self, options: &Options) -> Result<Observed, Failure> {
         let mut observed = Observed {
-            hosts: self.gather_facts(options.on)?,
+            hosts: self.gather_facts(options.target)?,
             ..Observed::default()
         };
-        if options.on != On::Hosts {
+        if options.target != On::Hosts {
             return Ok(observed);
         }
         // The restore of a site has found that no store has a member left.
-        if options.extent == Extent::Full {
+        if options.extent == RolloutExtent::Full {
             observed.former_hosts = self.former_hosts(options, &observed)?;
         }
         if let Some(other) = self
-            .without
+            .down_hosts
             .iter()
             .find(|host| !observed.is_machine(self.plan, host))
         {
-            let names = former_hosts::in_use(self.plan)
+            let names = former_hosts::hosts_in_use(self.plan)
                 .into_iter()
                 .chain(observed.former_hosts.iter().map(FormerHost::name));
             let (cluster, names) = (&self.plan.folder, Vec::from_iter(names).join(", "));
@@ -159,27 +160,29 @@ impl Rollout<'_> {
 
     /// The round that every rollout on hosts needs: member lists, quorums and drained instances.
     fn query_stores(&self, observed: &mut Observed) -> Result<(), Failure> {
-        let (plan, shell) = (self.plan, self.shell_with(&observed.former_hosts));
+        let (plan, shell) = (
+            self.plan,
+            self.shell_with_former_hosts(&observed.former_hosts),
+        );
         let departures = Departures::of(plan, &self.compiled.record, observed);
-        let mut questions = Query::drained(plan, |one| observed.runs(one));
-        let mut asked = Vec::new();
+        let mut queries = Query::drained(plan, |one| observed.is_running(one));
+        let mut queried = Vec::new();
         for group in &plan.workloads {
             let carried = departures
                 .early
                 .iter()
-                .filter(|one| one.is_carried && one.workload.name == group.name);
+                .filter(|one| one.transfers_volumes && one.workload.name == group.name);
             let members = group.members.iter().chain(carried.map(|one| &one.member));
-            let members = Vec::from_iter(members.filter(|one| observed.runs(one)));
+            let members = Vec::from_iter(members.filter(|one| observed.is_running(one)));
             // A quorum matters only to a member that may start empty.
-            let starts_member = group
-                .members
-                .iter()
-                .any(|one| observed.hosts.contains_key(one.host.as_str()) && !observed.runs(one));
-            questions.extend(member_lists::queries(group, &members, starts_member));
-            asked.push((group, members));
+            let starts_member = group.members.iter().any(|one| {
+                observed.hosts.contains_key(one.host.as_str()) && !observed.is_running(one)
+            });
+            queries.extend(member_lists::queries(group, &members, starts_member));
+            queried.push((group, members));
         }
-        Observer::new(plan, On::Hosts, &shell).ask(observed, &questions);
-        for (group, members) in asked {
+        Observer::new(plan, On::Hosts, &shell).query(observed, &queries);
+        for (group, members) in queried {
             if let Some(answer) = member_lists::quorum(observed, group) {
                 observed.quorums.insert(group.name.clone(), answer);
             }
@@ -188,7 +191,11 @@ impl Rollout<'_> {
             };
             match &member_lists::lists(observed, commands, &members)[..] {
                 [] => {}
-                [list] => drop(observed.lists.insert(group.name.clone(), list.clone())),
+                [list] => drop(
+                    observed
+                        .member_lists
+                        .insert(group.name.clone(), list.clone()),
+                ),
                 [..] => refuse(vec![format!(
                     "the members of {} have different member lists: if hosts have returned after \
                      a quorum recovery, turn them off, and replace them with empty ones; \
@@ -207,14 +214,14 @@ impl Rollout<'_> {
     ) -> Result<Vec<FormerHost>, Failure> {
         let ask = |host: &str, shell: &Shell<'_>| {
             let facts = Observer::new(self.plan, On::Hosts, shell).facts(host, TOPICS)?;
-            if facts.sudo.is_empty() {
+            if facts.sudo_error.is_empty() {
                 Ok(facts)
             } else {
-                Err(facts.sudo)
+                Err(facts.sudo_error)
             }
         };
         let mut named = BTreeSet::new();
-        if let Some(host) = &options.from {
+        if let Some(host) = &options.former_host {
             match ask(host, self.shell) {
                 Ok(facts) if !facts.settings.is_empty() || !observed.settings().is_empty() => {
                     named = facts.settings
@@ -231,10 +238,10 @@ impl Rollout<'_> {
         let settings = observed.settings().into_iter().chain(&named);
         let mut previous =
             former_hosts::find(self.plan, &self.compiled.record, &observed.hosts, settings);
-        let shell = self.shell_with(&previous);
-        let answers = each(&previous, |host| {
-            let is_left_out = self.without.iter().any(|name| name == host.name());
-            (!is_left_out).then(|| ask(host.name(), &shell))
+        let shell = self.shell_with_former_hosts(&previous);
+        let answers = parallel_map(&previous, |host| {
+            let is_skipped = self.down_hosts.iter().any(|name| name == host.name());
+            (!is_skipped).then(|| ask(host.name(), &shell))
         });
         for (host, answer) in previous.iter_mut().zip(answers) {
             match answer {
@@ -254,8 +261,8 @@ impl Rollout<'_> {
     }
 
     /// A shell that also reaches former hosts.
-    pub(crate) fn shell_with(&self, previous: &[FormerHost]) -> Shell<'_> {
-        let mut prelude = self.shell.prelude.clone() + &moving::function();
+    pub(crate) fn shell_with_former_hosts(&self, previous: &[FormerHost]) -> Shell<'_> {
+        let mut prelude = self.shell.prelude.clone() + &moving::shell_functions();
         let aliases = Vec::from_iter(
             previous
                 .iter()
@@ -278,10 +285,10 @@ impl Rollout<'_> {
             On::K3s => &[Topic::System, Topic::Digests],
             On::Hosts | On::Local => TOPICS,
         };
-        let observer =
-            Observer::new(self.plan, on, self.shell).only(former_hosts::in_use(self.plan));
-        let observed = observer.without(self.without).observe(topics);
-        admission::ensure_responsive(&observed, self.without)?;
+        let observer = Observer::new(self.plan, on, self.shell)
+            .with_hosts(former_hosts::hosts_in_use(self.plan));
+        let observed = observer.without_hosts(self.down_hosts).observe(topics);
+        admission::ensure_responsive(&observed, self.down_hosts)?;
         Ok(observed.hosts)
     }
 }

@@ -25,16 +25,20 @@ impl Rollout<'_> {
             deployed.flat_map(|text| leaf_changes(&Record::parse(&text), &self.compiled.record));
         let changes = Vec::from_iter(changes);
         let members = self.plan.members().filter(|(workload, member)| {
-            let own = Subject::Component(workload.component.to_string());
+            let subject = Subject::Component(workload.component.to_string());
             let mut changes = changes.iter();
-            changes.any(|change| change.subject == own || change.option == LURUS_VERSION)
-                && !self.without.iter().any(|down| down == member.host.as_str())
+            changes.any(|change| change.subject == subject || change.option == LURUS_VERSION)
+                && !self
+                    .down_hosts
+                    .iter()
+                    .any(|down| down == member.host.as_str())
         });
         let members = BTreeSet::from_iter(members.map(|(_, member)| member.name.to_string()));
         if products::queries(self.plan, &Observed::default(), &members, 0).is_empty() {
             return Ok(());
         }
-        let observer = Observer::new(self.plan, options.on, self.shell).without(self.without);
+        let observer =
+            Observer::new(self.plan, options.target, self.shell).without_hosts(self.down_hosts);
         let findings = products::compare(&observer, &mut observer.observe(&[]), &members);
         if findings.is_empty() {
             return Ok(());

@@ -22,19 +22,19 @@ use crate::system::terminal::{HEADING, WARNING, print};
 
 /// What one pass deploys.
 #[derive(Clone, Copy)]
-pub(crate) struct Goal<'a> {
+pub(crate) struct PassGoal<'a> {
     pub(crate) workspace: &'a Workspace,
     pub(crate) description: &'a Description,
     pub(crate) pass: &'a Pass,
 }
 
 /// A target's part in a rollout.
-pub(crate) trait Deploy {
+pub(crate) trait DeployTarget {
     /// The plan from what runs now. `has_begun` says that an earlier pass has run, under the lock that is still held.
-    fn plan(&self, goal: Goal<'_>, has_begun: bool) -> Result<CheckedPlan, Failure>;
+    fn plan(&self, goal: PassGoal<'_>, has_begun: bool) -> Result<CheckedPlan, Failure>;
 
     /// What follows the stages of each pass.
-    fn finish(&self, _goal: Goal<'_>) -> Result<(), Failure> {
+    fn finish(&self, _goal: PassGoal<'_>) -> Result<(), Failure> {
         Ok(())
     }
 
@@ -48,31 +48,31 @@ pub(crate) trait Deploy {
 }
 
 pub(crate) struct Passes<'a> {
-    target: &'a dyn Deploy,
+    target: &'a dyn DeployTarget,
     on: On,
     workspace: &'a Workspace,
     description: &'a Description,
     /// At least one.
     pub(super) passes: Vec<Pass>,
     /// One for each but the last, which has the committed files.
-    between: Vec<IntermediatePass>,
+    intermediate_passes: Vec<IntermediatePass>,
     phases: Vec<Phase>,
 }
 
 impl<'a> Passes<'a> {
     /// Plans and checks all of them. Without `passes`, it is an ordinary rollout.
     pub(crate) fn plan(
-        target: &'a dyn Deploy,
+        target: &'a dyn DeployTarget,
         on: On,
         workspace: &'a Workspace,
         description: &'a Description,
         mut passes: Vec<Pass>,
     ) -> Result<Self, Failure> {
         let (cluster, last) = (description.compiled[0].name.as_str(), passes.pop());
-        let between = passes
+        let intermediate = passes
             .iter()
             .map(|pass| IntermediatePass::of(pass, workspace, cluster));
-        let between = between.collect::<Result<_, _>>()?;
+        let intermediate = intermediate.collect::<Result<_, _>>()?;
         passes.push(last.unwrap_or_default());
         let mut all = Self {
             target,
@@ -80,14 +80,14 @@ impl<'a> Passes<'a> {
             workspace,
             description,
             passes,
-            between,
+            intermediate_passes: intermediate,
             phases: Vec::new(),
         };
         let mut first = all.plan_pass(0, false)?;
         // On `local`, Compose may have work in a pass without steps.
         if first.stages().is_empty() && all.passes.len() > 1 && on != On::Local {
             all.passes.remove(0);
-            all.between.remove(0);
+            all.intermediate_passes.remove(0);
             first = all.plan_pass(0, false)?;
         }
         all.add_phase(first);
@@ -121,33 +121,36 @@ impl<'a> Passes<'a> {
             On::Hosts | On::K3s => !self.is_ordinary(),
         };
         if are_unused {
-            files::forget(self.workspace, self.cluster())?;
+            files::delete_pass_files(self.workspace, self.cluster())?;
         }
         Ok(has_run)
     }
 
     fn add_phase(&mut self, plan: CheckedPlan) {
         let is_remote = self.on != On::Local;
-        let between = self.between.get(self.phases.len()).filter(|_| is_remote);
+        let intermediate = self
+            .intermediate_passes
+            .get(self.phases.len())
+            .filter(|_| is_remote);
         self.phases.push(Phase {
             needs_lock: is_remote,
-            folder: between.map(|files| files.workspace.above_generated().to_owned()),
+            folder: intermediate.map(|files| files.workspace.generated_parent().to_owned()),
             ..Phase::of(plan)
         });
     }
 
     fn plan_pass(&self, index: usize, has_begun: bool) -> Result<CheckedPlan, Failure> {
-        if let Some(between) = self.between.get(index) {
-            between.write(self.workspace, self.on)?;
+        if let Some(intermediate) = self.intermediate_passes.get(index) {
+            intermediate.write(self.workspace, self.on)?;
         }
         self.target.plan(self.goal(index), has_begun)
     }
 
-    fn goal(&self, index: usize) -> Goal<'_> {
-        let between = self.between.get(index);
-        Goal {
-            workspace: between.map_or(self.workspace, |files| &files.workspace),
-            description: between.map_or(self.description, |files| &files.description),
+    fn goal(&self, index: usize) -> PassGoal<'_> {
+        let intermediate = self.intermediate_passes.get(index);
+        PassGoal {
+            workspace: intermediate.map_or(self.workspace, |files| &files.workspace),
+            description: intermediate.map_or(self.description, |files| &files.description),
             pass: &self.passes[index],
         }
     }
@@ -209,7 +212,7 @@ impl Operation for Passes<'_> {
         self.target.secrets()
     }
 
-    fn failed(
+    fn on_stage_failure(
         &mut self,
         _: usize,
         stage: &Stage,
@@ -217,22 +220,22 @@ impl Operation for Passes<'_> {
         mut failure: Failure,
     ) -> Result<(), Failure> {
         if self.on != On::Local && matches!(stage.steps[0].action, Action::Healthy(_)) {
-            failure = failure.then(
+            failure = failure.with_advice(
                 "if a store has failed its check before any of its members restarted, \
                  and this rollout is the fix, add `--anyway=health-check`",
             );
         }
-        Err(failure.then(&self.target.advice()))
+        Err(failure.with_advice(&self.target.advice()))
     }
 
     fn end(&mut self, phase: usize) -> Result<(), Failure> {
         self.target.finish(self.goal(phase))
     }
 
-    fn advise(&self, phase: usize, failure: Failure, _is_undone: bool) -> Failure {
+    fn add_advice(&self, phase: usize, failure: Failure, _is_undone: bool) -> Failure {
         match phase {
             0 => failure,
-            _ => failure.then("the earlier passes are done: run the same command to resume"),
+            _ => failure.with_advice("the earlier passes are done: run the same command to resume"),
         }
     }
 }

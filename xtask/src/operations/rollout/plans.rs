@@ -69,26 +69,26 @@ impl<'d> Commit<'d> {
     }
 
     /// The hosts after a rollout of this commit.
-    fn deployed(&self) -> Observed {
+    fn deployed_hosts(&self) -> Observed {
         let plan = self.hosts_plan();
-        let hosts = former_hosts::in_use(plan).into_iter();
+        let hosts = former_hosts::hosts_in_use(plan).into_iter();
         let lists = member_lists::stores(plan).map(|(group, _)| {
             (
                 group.name.clone(),
-                group.members.iter().map(listed).collect(),
+                group.members.iter().map(format_listing).collect(),
             )
         });
         Observed {
             hosts: hosts
                 .map(|host| (host.to_owned(), self.healthy_host(host)))
                 .collect(),
-            lists: lists.collect(),
+            member_lists: lists.collect(),
             ..Observed::default()
         }
     }
 
     /// What a rollout of this commit sees of the hosts of another.
-    fn finds(&self, mut observed: Observed) -> Observed {
+    fn observe_hosts_of(&self, mut observed: Observed) -> Observed {
         let plan = self.hosts_plan();
         let mut machines = Vec::from_iter(std::mem::take(&mut observed.hosts).into_values());
         let settings = BTreeSet::from_iter(
@@ -128,7 +128,7 @@ impl<'d> Commit<'d> {
                 .or(path.strip_prefix("shop/").filter(|name| *name == NAME))?;
             Some((inside.to_owned(), file.text.clone()))
         }));
-        let compose = Arc::new(ComposeFile::read(&runs["docker-compose.yml"]).unwrap());
+        let compose = Arc::new(ComposeFile::parse(&runs["docker-compose.yml"]).unwrap());
         let mut facts = HostFacts {
             has_docker: true,
             addresses: vec![
@@ -137,9 +137,9 @@ impl<'d> Commit<'d> {
                     .to_string(),
             ],
             settings: [runs[NAME].clone()].into(),
-            before: compose.clone(),
-            described: compose,
-            runs: runs.into(),
+            running_services: compose.clone(),
+            described_services: compose,
+            running_files: runs.into(),
             ..empty_host()
         };
         for (workload, member) in plan.members().filter(|(_, one)| one.host.as_str() == host) {
@@ -149,10 +149,10 @@ impl<'d> Commit<'d> {
                 Kind::Scheduled(_) => continue,
             };
             let name = member.name.as_str();
-            let service = &facts.described.services[name];
+            let service = &facts.described_services.services[name];
             let (image, files) = (service.image(), service.files_digest().unwrap_or_default());
             let line = format!("1\t{name}\t{state}\t{image}\t\t{files}");
-            facts.containers.extend(ObservedContainer::read(&line));
+            facts.containers.extend(ObservedContainer::parse(&line));
             let [encryption, auth] = ["encryption", "client-auth"].map(|label| {
                 let value = &service.0["labels"][format!("lurus.{label}")];
                 value.as_str().unwrap_or_default()
@@ -186,26 +186,26 @@ impl<'d> Commit<'d> {
 
     fn options(&self) -> Options {
         Options {
-            on: On::Hosts,
+            target: On::Hosts,
             consent: Consent::new(true, false),
             waivers: Waivers::of(self.anyway),
             checkout: Checkout::of(&self.workspace, "shop"),
-            from: None,
+            former_host: None,
             rolls_back: false,
             starts_empty: false,
-            extent: Extent::Full,
+            extent: RolloutExtent::Full,
         }
     }
 
     fn stages(
         &self,
         observed: &Observed,
-        without: &[String],
+        down_hosts: &[String],
     ) -> Result<(Vec<String>, Vec<Stage>), Failure> {
         let hosts = &observed.hosts;
         let compiled = &self.description.compiled[0];
         let options = self.options();
-        let shell = shell(self.workspace.above_generated());
+        let shell = shell(self.workspace.generated_parent());
         // Once node-1 has lost its PostgreSQL member to a move, that of node-2 leads.
         let is_silent = observed.former_hosts.iter().any(|host| host.facts.is_err());
         let has_first = observed
@@ -228,7 +228,8 @@ impl<'d> Commit<'d> {
                 asked.roles.insert(name.clone(), Answer::Yes);
             }
         }
-        asked.alerts = Alerts::none_firing(self.hosts_plan(), On::Hosts, |one| observed.runs(one));
+        asked.alerts =
+            Alerts::none_firing(self.hosts_plan(), On::Hosts, |one| observed.is_running(one));
         let mut rollout = Rollout {
             workspace: &self.workspace,
             description: self.description,
@@ -236,7 +237,7 @@ impl<'d> Commit<'d> {
             plan: &compiled.plans[Hosts.name()],
             shell: &shell,
             images: &SavedImages::default(),
-            without,
+            down_hosts,
             timeout: None,
             skips_migrations: false,
             pass: &Pass::default(),
@@ -248,7 +249,7 @@ impl<'d> Commit<'d> {
         let dangers = rollout.check_dangers(&options, observed)?;
         let mut summary = Vec::from_iter(dangers.lines().map(str::to_owned));
         let missing = rollout.missing_hosts();
-        rollout.without = &missing;
+        rollout.down_hosts = &missing;
         let passes = rollout.plan_passes(&options, hosts).unwrap();
         rollout.pass = passes.last().unwrap_or(rollout.pass);
         let ordered = rollout.order_components(&options, hosts).unwrap();
@@ -265,12 +266,12 @@ impl<'d> Commit<'d> {
     }
 }
 
-fn listed(member: &Member) -> ListedMember {
+fn format_listing(member: &Member) -> ListedMember {
     ListedMember {
         id: format!("{}@{}", member.name, member.address),
         name: member.name.to_string(),
         addresses: vec![member.address.to_string()],
-        votes: true,
+        is_voter: true,
     }
 }
 
@@ -284,12 +285,12 @@ fn empty_host() -> HostFacts {
 #[test]
 fn empty_hosts() {
     let commit = Commit::of(&TEMPLATE);
-    let mut hosts = commit.deployed();
+    let mut hosts = commit.deployed_hosts();
     let unchanged = commit.plan(&hosts, &[]);
     assert!(unchanged.contains("needs 0 steps"), "{unchanged}");
     hosts.hosts.insert("node-2".to_owned(), empty_host());
     commit.assert_snapshots("replaced-host", &hosts, &[]);
-    hosts.lists.clear();
+    hosts.member_lists.clear();
     hosts
         .hosts
         .values_mut()
@@ -300,10 +301,10 @@ fn empty_hosts() {
 #[test]
 fn a_store_with_new_backups_gets_its_first_one_unless_it_has_some() {
     let (before, after) = (Commit::of(&TEMPLATE), Commit::of(&WITH_CACHE_BACKUPS));
-    let (_, mut stages) = after.stages(&before.deployed(), &[]).unwrap();
+    let (_, mut stages) = after.stages(&before.deployed_hosts(), &[]).unwrap();
     stages.retain(|stage| stage.steps[0].action.id().starts_with("first-run/"));
     assert_eq!(stages.len(), 1, "PostgreSQL needs none");
-    let folder = after.workspace.above_generated();
+    let folder = after.workspace.generated_parent();
     for (answer, runs) in [
         ("pg has no backup yet", false),
         ("cache has no backup yet", true),
@@ -311,7 +312,7 @@ fn a_store_with_new_backups_gets_its_first_one_unless_it_has_some() {
         let mut shell = shell(folder);
         shell.prelude =
             format!("{FUNCTIONS}query() {{ echo {answer}; }}; ssh() {{ touch ran; }}\n");
-        shell.ask(&stages[0].steps[0].lines[0]).unwrap();
+        shell.query(&stages[0].steps[0].lines[0]).unwrap();
         assert_eq!(folder.join("ran").exists(), runs);
     }
 }
@@ -332,11 +333,12 @@ fn a_release() {
         cluster
     });
     let (before, after) = (Commit::of(&TEMPLATE), Commit::of(&release));
-    let mut hosts = before.deployed();
+    let mut hosts = before.deployed_hosts();
     after.assert_snapshots("release", &hosts, &[]);
-    let mut sick = before.deployed();
+    let mut unhealthy = before.deployed_hosts();
     for number in [2, 3] {
-        sick.hosts
+        unhealthy
+            .hosts
             .get_mut(&format!("node-{number}"))
             .unwrap()
             .unready = [(
@@ -345,7 +347,10 @@ fn a_release() {
         )]
         .into();
     }
-    assert_plan("release-with-unready-instances", &after.plan(&sick, &[]));
+    assert_plan(
+        "release-with-unready-instances",
+        &after.plan(&unhealthy, &[]),
+    );
     let (dead, _) = hosts.hosts.remove_entry("node-2").unwrap();
     assert_plan("release-with-dead-host", &after.plan(&hosts, &[dead]));
 }
@@ -354,7 +359,7 @@ fn a_release() {
 fn each_pass_to_tls_and_back() {
     let states = [Encryption::Off, Encryption::Offered, Encryption::Accepted];
     let [off, offered, accepted] =
-        states.map(|state| edited(|cluster| crate::fixture::in_state(cluster, state)));
+        states.map(|state| edited(|cluster| crate::fixture::with_encryption_state(cluster, state)));
     let commits = [
         ("off", Commit::of(&off)),
         ("offered", Commit::of(&offered)),
@@ -363,7 +368,7 @@ fn each_pass_to_tls_and_back() {
     ];
     for (lower, higher) in commits.iter().zip(&commits[1..]) {
         for ((from, before), (to, after)) in [(lower, higher), (higher, lower)] {
-            let plan = after.plan(&before.deployed(), &[]);
+            let plan = after.plan(&before.deployed_hosts(), &[]);
             assert_plan(&format!("tls-{from}-to-{to}"), &plan);
         }
     }
@@ -378,11 +383,18 @@ fn one_host_releases_and_grows() {
         on_hosts(&hosts, 1),
     ];
     let [alone, release, grown] = descriptions.each_ref().map(Commit::of);
-    assert_plan("release-on-one-host", &release.plan(&alone.deployed(), &[]));
-    grown.assert_snapshots("grow-from-one-host", &grown.finds(alone.deployed()), &[]);
+    assert_plan(
+        "release-on-one-host",
+        &release.plan(&alone.deployed_hosts(), &[]),
+    );
+    grown.assert_snapshots(
+        "grow-from-one-host",
+        &grown.observe_hosts_of(alone.deployed_hosts()),
+        &[],
+    );
 
     // With its former settings, the last member would take no writes.
-    let observed = alone.finds(grown.deployed());
+    let observed = alone.observe_hosts_of(grown.deployed_hosts());
     let (_, stages) = alone.stages(&observed, &[]).unwrap();
     let steps = || stages.iter().flat_map(|stage| &stage.steps);
     let configured =
@@ -412,9 +424,11 @@ fn proxies_know_a_new_member_before_it_can_become_the_primary() {
         }
         cluster
     });
-    let deployed = Commit::of(&on_hosts(&hosts[..3], 1)).deployed();
+    let deployed = Commit::of(&on_hosts(&hosts[..3], 1)).deployed_hosts();
     let grown = Commit::of(&grown);
-    let (_, stages) = grown.stages(&grown.finds(deployed), &[]).unwrap();
+    let (_, stages) = grown
+        .stages(&grown.observe_hosts_of(deployed), &[])
+        .unwrap();
     let steps = stages.iter().flat_map(|stage| &stage.steps);
     let ids = Vec::from_iter(steps.map(|step| step.action.id())).join("\n");
     let order = ["reload/haproxy", "restart/pg-4", "reload/prometheus"];
@@ -426,7 +440,7 @@ fn proxies_know_a_new_member_before_it_can_become_the_primary() {
 fn the_alerts_of_members_that_a_resumed_rollout_still_has_to_start_do_not_stop_it() {
     let commit = Commit::of(&TEMPLATE);
     for (missing, is_watched) in [("haproxy-3", false), ("web-3", true)] {
-        let mut observed = commit.deployed();
+        let mut observed = commit.deployed_hosts();
         let facts = observed.hosts.get_mut("node-3").unwrap();
         facts.is_unfinished = true;
         facts
@@ -445,9 +459,9 @@ fn the_alerts_of_members_that_a_resumed_rollout_still_has_to_start_do_not_stop_i
 fn an_edge_with_a_placeholder_gets_the_certificate_of_a_peer() {
     let commit = Commit::of(&TEMPLATE);
     for (valid, copies) in [(0, 0), (1, 2), (2, 1), (3, 0)] {
-        let mut observed = commit.deployed();
+        let mut observed = commit.deployed_hosts();
         for (place, facts) in observed.hosts.values_mut().enumerate() {
-            facts.served = [("web".to_owned(), place < valid)].into();
+            facts.acme_certificates = [("web".to_owned(), place < valid)].into();
         }
         let (_, stages) = commit.stages(&observed, &[]).unwrap();
         let lines = stages.iter().flat_map(|stage| &stage.steps[0].lines);
@@ -467,20 +481,20 @@ fn hosts_whose_files_stay_get_the_new_settings() {
         cluster
     });
     let (before, after) = (Commit::of(&TEMPLATE), Commit::of(&larger));
-    after.assert_snapshots("change-on-one-host", &before.deployed(), &[]);
+    after.assert_snapshots("change-on-one-host", &before.deployed_hosts(), &[]);
 }
 
 #[test]
 fn the_restart_of_a_single_primary_promises_no_switchover() {
     let alone = on_hosts(&[("node-1", 11)], 1);
     let commit = Commit::of(&alone);
-    let mut observed = commit.deployed();
+    let mut observed = commit.deployed_hosts();
     let facts = observed.hosts.get_mut("node-1").unwrap();
     facts
         .containers
         .retain(|made| made.container.service != "pg-1");
     let outdated = "1\tpg-1\trunning\tUp 1 hour (healthy)\tpatroni:older\t\tother";
-    facts.containers.extend(ObservedContainer::read(outdated));
+    facts.containers.extend(ObservedContainer::parse(outdated));
     let plan = commit.plan(&observed, &[]);
     assert!(plan.contains("is the only member of pg"), "{plan}");
     assert!(!plan.contains("switchover"), "{plan}");

@@ -9,7 +9,7 @@ use super::{Options, Rollout};
 use crate::observe::facts::HostFacts;
 use crate::observe::history::missing_commits;
 use crate::observe::hosts::Observed;
-use crate::repo::commit::uncommitted;
+use crate::repo::commit::list_uncommitted;
 use crate::repo::workspace::Workspace;
 use crate::safety::{Refusal, Risk, exposure};
 use crate::system::images::SavedImages;
@@ -30,7 +30,7 @@ impl Rollout<'_> {
         let histories = hosts.values().map(|facts| &facts.history);
         let missing = missing_commits(self.plan.folder.as_str(), &options.checkout, histories);
         let advice = "to go back on purpose, or if that commit was amended, add `--roll-back`";
-        refuse(missing).map_err(|failure| failure.then(advice))
+        refuse(missing).map_err(|failure| failure.with_advice(advice))
     }
 
     /// Only a warning: the cluster may have run on these hosts for years, and this release may be urgent.
@@ -38,7 +38,7 @@ impl Rollout<'_> {
         let described = self.plan.inventory.hosts().iter();
         let small =
             described.filter_map(|host| hosts.get(host.name.as_str())?.capacity.shortfall(host));
-        let unserved = exposure::unserved(self.plan, hosts)
+        let unserved = exposure::unserved_edges(self.plan, hosts)
             .into_iter()
             .filter(|_| on == On::Hosts);
         for text in small.chain(unserved).chain(exposure::passwords(hosts)) {
@@ -54,7 +54,7 @@ impl Rollout<'_> {
     ) -> Result<Vec<String>, Failure> {
         let secrets = self.local_secrets(&observed.hosts)?;
         let planner = self.planner(options, &secrets);
-        if options.on == On::K3s {
+        if options.target == On::K3s {
             let admission = planner.admission(observed);
             admission.ensure_no_holds(On::K3s, observed)?;
             return admission.check_hosts(observed, Vec::new());
@@ -75,7 +75,7 @@ impl Rollout<'_> {
 }
 
 /// Prints the waivers that no step of the plan has.
-pub(crate) fn name_waivers(notes: &[String]) -> Result<(), Failure> {
+pub(crate) fn print_waivers(notes: &[String]) -> Result<(), Failure> {
     print(&String::from_iter(
         notes.iter().map(|note| format!("{note}\n")),
     ))
@@ -86,7 +86,7 @@ pub(crate) fn uncommitted_files(
     workspace: &Workspace,
     cluster: &str,
 ) -> Result<Option<Refusal>, Failure> {
-    let changed = uncommitted(&workspace.generated.join(cluster))?;
+    let changed = list_uncommitted(&workspace.generated.join(cluster))?;
     let files = match changed.len() {
         1 => "1 file that is".to_owned(),
         number => format!("{number} files that are"),

@@ -14,7 +14,9 @@ use crate::observe::facts::HostFacts;
 use crate::observe::secrets::LocalSecrets;
 use crate::repo::workspace::Workspace;
 use crate::safety::hosts::problems;
-use crate::secrets::{self, MissingPolicy, Scope, Scratch, guard, logins, previous_values, sealed};
+use crate::secrets::{
+    self, MissingPolicy, Scope, ScratchCopy, guard, logins, previous_values, sealed,
+};
 use crate::system::outcome::{Failure, refuse};
 use crate::system::target::On;
 use crate::system::terminal::print;
@@ -30,7 +32,7 @@ impl Rollout<'_> {
             self.prepare_secrets(options)?;
             let done = work(self);
             // A step of encryption may have issued certificates of its own.
-            done.and(secrets::share(self.workspace, self.compiled))?;
+            done.and(secrets::seal_changes(self.workspace, self.compiled))?;
             return secrets::with_fingerprint(self.workspace, self.compiled, |fingerprint| {
                 // The hosts have accepted these secrets, as after a restore. That says nothing about Kubernetes.
                 if !self.compiled.plans.contains_key(On::K3s.name()) {
@@ -39,17 +41,17 @@ impl Rollout<'_> {
                 fingerprint.record()
             });
         }
-        let scratch = Scratch::of(self.workspace, self.compiled)?;
+        let scratch = ScratchCopy::of(self.workspace, self.compiled)?;
         let copy = Rollout {
             workspace: &scratch.workspace,
             shell: &Shell::new(&scratch.workspace.root, self.plan),
             ..*self
         };
         copy.prepare_secrets(options)?;
-        if options.consent.script().is_none() {
+        if options.consent.script_path().is_none() {
             return work(&copy);
         }
-        scratch.ensure_equal(self.workspace, self.compiled, options.on.name())?;
+        scratch.ensure_equal(self.workspace, self.compiled, options.target.name())?;
         work(self)
     }
 
@@ -62,8 +64,8 @@ impl Rollout<'_> {
             ..
         } = *self;
         sealed::open(workspace, compiled)?;
-        let begun = secrets::unfinished(workspace, compiled, Scope::Deployed)?;
-        if let Some((name, command)) = begun.into_iter().next() {
+        let unfinished_changes = secrets::unfinished_changes(workspace, compiled, Scope::Deployed)?;
+        if let Some((name, command)) = unfinished_changes.into_iter().next() {
             return Err(Failure::Machine(format!(
                 "the rotation of {name} is unfinished: first resume it with `{command}`"
             )));
@@ -72,33 +74,35 @@ impl Rollout<'_> {
         if sealed::is_sealed(workspace, compiled) || guard::is_ci() {
             secrets::ensure_complete(workspace, compiled)?;
         }
-        self.ensure_secrets(options.on)?;
+        self.ensure_secrets(options.target)?;
         // Hosts are compared with this clone later, but Kubernetes would take another CA.
-        if options.on == On::K3s {
+        if options.target == On::K3s {
             secrets::with_fingerprint(workspace, compiled, |own| {
                 own.ensure_matches(Some(On::K3s))
             })?;
         }
         secrets::ensure_deployed(workspace, compiled)?;
-        self.ensure_no_rotation_needed(options.on)?;
-        let unshared = sealed::unshared(workspace, compiled)?;
-        super::name_waivers(&options.waivers.decide(unshared)?)?;
+        self.ensure_no_rotation_needed(options.target)?;
+        let unshared = sealed::unshared_items(workspace, compiled)?;
+        super::print_waivers(&options.waivers.ensure_waived(unshared)?)?;
         let missing = guard::to_generate(workspace, compiled)?;
         if !missing.is_empty() {
             print(&format!("the rollout generates {}\n", abbreviate(&missing)))?;
         }
         // A script cannot store them, and a host that is left out would keep its old ones.
-        if options.on == On::Hosts && options.consent.script().is_none() && self.without.is_empty()
+        if options.target == On::Hosts
+            && options.consent.script_path().is_none()
+            && self.down_hosts.is_empty()
         {
             secrets::tls::renew_if_due(workspace, plan, !guard::is_ci())?;
         }
         let stored_secrets =
-            secrets::reconcile(workspace, compiled, Scope::Deployed, MissingPolicy::Named)?;
+            secrets::reconcile(workspace, compiled, Scope::Deployed, MissingPolicy::Report)?;
         if options.consent.plan.is_none() {
             print(&stored_secrets.storage_advice(compiled))?;
         }
         if !missing.is_empty() {
-            secrets::record(workspace, compiled)?;
+            secrets::record_fingerprint(workspace, compiled)?;
         }
         if let Some(missing) = stored_secrets.missing(workspace) {
             return Err(Failure::Machine(missing));
@@ -118,9 +122,13 @@ impl Rollout<'_> {
             if folder.join(".env").exists() {
                 secrets.variables = line_digests(&fs::read_to_string(folder.join(".env"))?);
             }
-            if !secrets.differing(facts).is_empty() {
-                secrets.superseded =
-                    previous_values::outdated(self.workspace, self.compiled, host, &facts.secrets)?;
+            if !secrets.differing_variables(facts).is_empty() {
+                secrets.superseded = previous_values::outdated_variables(
+                    self.workspace,
+                    self.compiled,
+                    host,
+                    &facts.secrets,
+                )?;
             }
             for path in facts.certificates.keys() {
                 if let Ok(bytes) = fs::read(folder.join("provided").join(path)) {
@@ -155,7 +163,7 @@ impl Rollout<'_> {
                 .any(|name| lacks.secrets.contains(name));
             has_secrets
                 || (lacks.ca && has_ca)
-                || (on == On::K3s && has_none && !facts.done.is_empty())
+                || (on == On::K3s && has_none && !facts.k3s_done_steps.is_empty())
         });
         let running: Vec<&str> = running.map(|(host, _)| host.as_str()).collect();
         let advice = match on {
@@ -166,7 +174,9 @@ impl Rollout<'_> {
                 "run `cargo xtask secrets fetch {cluster}`, which copies them from the hosts"
             ),
         };
-        let closed = hosts.iter().filter(|(_, facts)| !facts.sudo.is_empty());
+        let closed = hosts
+            .iter()
+            .filter(|(_, facts)| !facts.sudo_error.is_empty());
         let mut found: Vec<String> = closed
             .flat_map(|(host, facts)| problems(self.plan, host, facts, &[]))
             .collect();
@@ -181,7 +191,7 @@ impl Rollout<'_> {
 
     /// Refuses a new value while hosts run with the old one. This comes before the copies are written: `rotate` finds the old value there.
     fn ensure_no_rotation_needed(&self, on: On) -> Result<(), Failure> {
-        let edited = guard::edited(self.workspace, self.compiled)?;
+        let edited = guard::edited_secrets(self.workspace, self.compiled)?;
         if edited.is_empty() || on != On::Hosts {
             return Ok(());
         }
@@ -207,11 +217,11 @@ fn ensure_provided(workspace: &Workspace, compiled: &Compiled, plan: &Plan) -> R
     let all = plan
         .workloads
         .iter()
-        .flat_map(|workload| &workload.provided);
+        .flat_map(|workload| &workload.provided_files);
     let missing = all.filter_map(|provided| {
         let (folder, files) = (store.join(provided.name.as_str()), provided.content.files());
-        let is_there = files.iter().all(|file| folder.join(file).is_file());
-        (!is_there && !plan.is_issued(provided.name.as_str())).then(|| {
+        let files_exist = files.iter().all(|file| folder.join(file).is_file());
+        (!files_exist && !plan.is_issued(provided.name.as_str())).then(|| {
             format!(
                 "put {} into {}",
                 files.join(" and "),

@@ -10,8 +10,8 @@ use crate::system::outcome::Failure;
 use crate::system::target::On;
 
 /// Longer lists and lines are cut; `diff` has them in full.
-const LINES: usize = 20;
-const COLUMNS: usize = 200;
+const MAX_LINES: usize = 20;
+const MAX_COLUMNS: usize = 200;
 
 impl Rollout<'_> {
     pub(crate) fn summary(
@@ -22,22 +22,27 @@ impl Rollout<'_> {
     ) -> Result<Vec<String>, Failure> {
         let mut lines = self.new_images(hosts);
         let secrets = self.local_secrets(hosts)?;
-        if options.on == On::Hosts {
-            let renewed = secrets.renewed(self.plan, hosts).into_values().flatten();
+        if options.target == On::Hosts {
+            let renewed = secrets
+                .affected_members(self.plan, hosts)
+                .into_values()
+                .flatten();
             lines.extend(renewed.map(|name| format!("a new value of {name}")));
         }
         // All passes deploy one commit, so its settings do not tell which state the stores are in.
-        for pass in passes.iter().filter(|pass| pass.moves()) {
+        for pass in passes.iter().filter(|pass| pass.changes_encryption()) {
             lines.push(format!("encryption of {}", pass.text()));
         }
         for text in Self::deployed_settings(options, hosts) {
             let mut changes = Record::parse(&text).changes(&self.compiled.record);
-            if passes.iter().any(Pass::moves) {
+            if passes.iter().any(Pass::changes_encryption) {
                 changes.retain(|change| change.option != "encryption");
             }
             lines.extend(changes.iter().map(|change| {
                 match (&change.subject, &change.before, &change.after) {
-                    (Subject::Image(name), Some(old), Some(new)) => release(name, old, new),
+                    (Subject::Image(name), Some(old), Some(new)) => {
+                        format_version_change(name, old, new)
+                    }
                     _ => change.to_string(),
                 }
             }));
@@ -46,11 +51,11 @@ impl Rollout<'_> {
             let renewed = facts
                 .certificates
                 .keys()
-                .filter(|path| secrets.of(host).renews(facts, path));
+                .filter(|path| secrets.of(host).has_other_certificate(facts, path));
             let names = renewed.filter_map(|path| path.rsplit('/').nth(1));
             lines.extend(names.map(|name| format!("the certificate of {name} changes")));
         }
-        Ok(shortened(lines))
+        Ok(truncate_summary(lines))
     }
 
     /// The texts of `settings.txt` that the hosts run. They may be at different commits.
@@ -58,15 +63,17 @@ impl Rollout<'_> {
         options: &Options,
         hosts: &BTreeMap<String, HostFacts>,
     ) -> BTreeSet<String> {
-        match options.on {
+        match options.target {
             On::K3s => {
-                let mut deployed = hosts.values().filter_map(|facts| facts.history.deployed());
+                let mut deployed = hosts
+                    .values()
+                    .filter_map(|facts| facts.history.last_deployment());
                 let text = deployed.find_map(|(_, commit)| options.checkout.file(commit, NAME));
                 text.into_iter().collect()
             }
             On::Hosts | On::Local => hosts
                 .values()
-                .filter_map(|facts| facts.runs.get(NAME).cloned())
+                .filter_map(|facts| facts.running_files.get(NAME).cloned())
                 .collect(),
         }
     }
@@ -82,14 +89,15 @@ impl Rollout<'_> {
             let (old, new) = (&container.image, workload.image.to_string());
             // Docker may leave out the tag of an image with a digest.
             let is_same = old.rsplit('@').next() == new.rsplit('@').next();
-            (!is_same && !old.starts_with("sha256:")).then(|| release(pin.name.as_str(), old, &new))
+            (!is_same && !old.starts_with("sha256:"))
+                .then(|| format_version_change(pin.name.as_str(), old, &new))
         });
         lines.collect()
     }
 }
 
 /// `web 1.1.0 → 1.2.0`. Repositories and digests are named only if the tags do not tell the difference.
-fn release(name: &str, old: &str, new: &str) -> String {
+fn format_version_change(name: &str, old: &str, new: &str) -> String {
     let parts = [old, new].map(|image| {
         let (tagged, digest) = image.split_once("@sha256:").unwrap_or((image, ""));
         let split = tagged
@@ -114,17 +122,17 @@ fn release(name: &str, old: &str, new: &str) -> String {
     format!("{name} {old} → {new}")
 }
 
-fn shortened(mut lines: Vec<String>) -> Vec<String> {
+fn truncate_summary(mut lines: Vec<String>) -> Vec<String> {
     let mut seen = BTreeSet::new();
     lines.retain(|line| seen.insert(line.clone()));
-    if lines.len() > LINES {
-        let more = lines.split_off(LINES - 1).len();
+    if lines.len() > MAX_LINES {
+        let more = lines.split_off(MAX_LINES - 1).len();
         lines.push(format!("and {more} more changes"));
     }
     for line in &mut lines {
         *line = line.replace(char::is_control, " ");
-        if line.chars().count() > COLUMNS {
-            *line = format!("{line:.COLUMNS$}…");
+        if line.chars().count() > MAX_COLUMNS {
+            *line = format!("{line:.MAX_COLUMNS$}…");
         }
     }
     lines
@@ -146,7 +154,7 @@ mod tests {
             ),
             ("a:1", "b:1", "web a:1 → b:1"),
         ] {
-            assert_eq!(release("web", old, new), expected);
+            assert_eq!(format_version_change("web", old, new), expected);
         }
     }
 }

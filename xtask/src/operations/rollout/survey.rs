@@ -10,7 +10,7 @@ use lurus_spec::targets::hosts::Hosts;
 use super::Rollout;
 use crate::safety::{Refusal, Risk, Waivers};
 use crate::system::outcome::{Failure, refuse};
-use crate::system::remote::each;
+use crate::system::remote::parallel_map;
 
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Survey {
@@ -28,7 +28,7 @@ impl Survey {
                 "refuse" => survey.refusals.push(text.to_owned()),
                 "port" => {
                     let (port, program) = text.split_once(' ').unwrap_or((text, ""));
-                    if !stays_open(host, port) {
+                    if !is_port_open(host, port) {
                         closed.push(format!("\"{port}\""));
                         named.push(match program {
                             "" => port.to_owned(),
@@ -54,18 +54,18 @@ impl Survey {
             ),
         );
         let refusal = (!closed.is_empty()).then_some(refusal);
-        let waived = waivers.sort_out(refusal, &mut survey.refusals);
+        let waived = waivers.partition_refusals(refusal, &mut survey.refusals);
         survey.notes.extend(waived);
         survey
     }
 }
 
 /// Whether the firewall lets everybody in at a port such as `8080/tcp`.
-fn stays_open(host: &Host, port: &str) -> bool {
+fn is_port_open(host: &Host, port: &str) -> bool {
     let (number, transport) = port.split_once('/').unwrap_or((port, ""));
     let is_udp = transport == "udp";
     let number = number.parse().unwrap_or_default();
-    host.is_open(number, is_udp) || (number == host.ssh_port() && !is_udp)
+    host.is_port_open(number, is_udp) || (number == host.ssh_port() && !is_udp)
 }
 
 impl Rollout<'_> {
@@ -76,7 +76,7 @@ impl Rollout<'_> {
         waivers: Waivers,
     ) -> Result<BTreeMap<String, Vec<String>>, Failure> {
         self.survey_with(names, waivers, |name| {
-            Hosts::without_files(self.plan, name, name, "survey")
+            Hosts::run_without_files(self.plan, name, name, "survey")
         })
     }
 
@@ -90,7 +90,7 @@ impl Rollout<'_> {
         let hosts = self.plan.inventory.hosts().iter();
         let hosts = hosts.filter(|host| names.contains(&host.name.as_str()));
         let hosts: Vec<&Host> = hosts.collect();
-        let answers = each(&hosts, |host| self.shell.ask(&line(host.name.as_str())));
+        let answers = parallel_map(&hosts, |host| self.shell.query(&line(host.name.as_str())));
         let (mut notes, mut refusals) = (BTreeMap::new(), Vec::new());
         for (host, answer) in hosts.into_iter().zip(answers) {
             match answer {

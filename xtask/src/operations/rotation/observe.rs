@@ -13,7 +13,7 @@ use crate::observe::drift::line_digests;
 use crate::observe::hosts::Observed;
 use crate::observe::{Observer, Query, Topic};
 use crate::safety::primaries;
-use crate::safety::rotation::{MAX_CLOCK_LAG, Situation, see_status};
+use crate::safety::rotation::{MAX_CLOCK_LAG, Situation, status_advice};
 use crate::secrets::certificate::now;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
@@ -23,17 +23,17 @@ impl Rotation<'_> {
     /// For the hosts of these members. A team may reach Kubernetes by `kubectl` alone.
     fn observer(&self, members: &[&Member]) -> Observer<'_> {
         let hosts = hosts_of(members).into_iter().filter(|_| self.on != On::K3s);
-        Observer::with_runner(self.plan, self.on, self.ask)
-            .only(hosts)
-            .without(self.outage.without)
+        Observer::with_runner(self.plan, self.on, self.run_query)
+            .with_hosts(hosts)
+            .without_hosts(self.outage.down_hosts)
     }
 
     pub(super) fn observe(&self) -> (Observed, Situation) {
         let members = Vec::from_iter(self.plan.members().map(|(_, member)| member));
         let topics = [Topic::Containers, Topic::Readiness, Topic::Digests];
         let observed = self.observer(&members).observe(&topics);
-        let seen = Situation::of(self.plan, self.on, &observed, self.outage.without);
-        (observed, seen)
+        let situation = Situation::of(self.plan, self.on, &observed, self.outage.down_hosts);
+        (observed, situation)
     }
 
     /// Compares the files and secrets of the target with those of this clone.
@@ -41,10 +41,10 @@ impl Rotation<'_> {
         match self.on {
             On::Local => BTreeMap::new(),
             On::Hosts => BTreeMap::from_iter(observed.hosts.iter().filter_map(|(host, facts)| {
-                Some((host.clone(), self.store.difference(host, &facts.files)?))
+                Some((host.clone(), self.store.host_drift(host, &facts.files)?))
             })),
             On::K3s => {
-                let difference = pods::difference(self.plan, self.ask);
+                let difference = pods::secrets_drift(self.plan, self.run_query);
                 BTreeMap::from_iter(difference.map(|why| (String::new(), why)))
             }
         }
@@ -62,9 +62,9 @@ impl Rotation<'_> {
                 digests.ok_or_else(|| observed.unreachable.get(host).cloned().unwrap_or_default())
             }
             // The reason may quote a value.
-            None => (self.ask)(&K3s::variables(self.plan))
+            None => (self.run_query)(&K3s::read_secrets_command(self.plan))
                 .map(|lines| line_digests(&lines))
-                .map_err(|_| see_status(self.plan, self.on)),
+                .map_err(|_| status_advice(self.plan, self.on)),
         };
         let who = host.unwrap_or("Kubernetes");
         digests.map_err(|why| {
@@ -77,41 +77,42 @@ impl Rotation<'_> {
     /// Asks for the clocks, and for the routes to the members' ports.
     pub(super) fn observe_for_certificates(
         &self,
-        seen: &mut Situation,
+        situation: &mut Situation,
         holders: &[CertificateHolder<'_>],
     ) {
-        let (plan, ask, min) = (self.plan, self.ask, now() - MAX_CLOCK_LAG);
+        let (plan, ask, min) = (self.plan, self.run_query, now() - MAX_CLOCK_LAG);
         match self.on {
             On::Local => {
                 for holder in holders {
                     let unroutable = holder.members.iter().filter(|member| {
                         !served_certificates::lines(On::Local, plan, holder, member).is_empty()
-                            && !seen.is_stopped(member)
+                            && !situation.is_stopped(member)
                             && ask(&served_certificates::local_address(plan, member))
                                 .is_ok_and(|address| address.trim().is_empty())
                     });
                     let names = Vec::from_iter(unroutable.map(|member| member.name.to_string()));
-                    seen.unroutable.extend(names);
+                    situation.unroutable_members.extend(names);
                 }
-                if !seen.unroutable.is_empty() {
+                if !situation.unroutable_members.is_empty() {
                     eprint(&warning(&format!(
                         "cannot verify the certificates of {}: this machine has no route to the \
                          container network, as with Docker Desktop or rootless Docker",
-                        Vec::from_iter(seen.unroutable.clone()).join(", ")
+                        Vec::from_iter(situation.unroutable_members.clone()).join(", ")
                     )));
                     // Nor will there be one to a member that starts later.
-                    seen.unroutable
+                    situation
+                        .unroutable_members
                         .extend(plan.members().map(|(_, one)| one.name.to_string()));
                 }
             }
-            On::Hosts => seen.lagging_clocks.retain(|host| {
+            On::Hosts => situation.lagging_clocks.retain(|host| {
                 let mut members = holders.iter().flat_map(|holder| holder.members);
                 members.any(|member| member.host.as_str() == host)
             }),
-            On::K3s => match is_behind(ask(K3s::CLOCKS), min) {
-                Answer::Yes => seen.lagging_clocks.push("Kubernetes".to_owned()),
+            On::K3s => match is_clock_behind(ask(K3s::CLOCKS_COMMAND), min) {
+                Answer::Yes => situation.lagging_clocks.push("Kubernetes".to_owned()),
                 Answer::No => {}
-                Answer::Unknown(why) => seen.unknown_clock = Some(why),
+                Answer::Unknown(why) => situation.clock_error = Some(why),
             },
         }
     }
@@ -119,44 +120,45 @@ impl Rotation<'_> {
     /// Asks for the primaries among those that restart. The `first` time, they need not answer yet, and the alerts are noted.
     pub(super) fn query_members(
         &self,
-        seen: &mut Situation,
+        situation: &mut Situation,
         due: &[(&Workload, &Member)],
         first: bool,
     ) -> Result<(), Failure> {
-        let asked = Vec::from_iter(self.plan.members().filter(|(group, member)| {
+        let queried_members = Vec::from_iter(self.plan.members().filter(|(group, member)| {
             let is_due = due.iter().any(|(_, one)| one.name == member.name);
-            is_due && group.kind == Kind::Service && !seen.is_stopped(member)
+            is_due && group.kind == Kind::Service && !situation.is_stopped(member)
         }));
-        let mut questions = Query::roles(asked.iter().copied());
+        let mut questions = Query::roles(queried_members.iter().copied());
         // While a host is down, its alerts begin to fire one by one.
-        if first && seen.down_hosts.is_empty() {
+        if first && situation.down_hosts.is_empty() {
             questions.extend(Query::alerts(self.plan, |_| true));
         }
         let mut observed = Observed::default();
-        self.observer(&[]).ask(&mut observed, &questions);
-        seen.leaders = primaries::among(&observed, self.plan, self.on, first, asked)?;
+        self.observer(&[]).query(&mut observed, &questions);
+        situation.leaders =
+            primaries::primaries_among(&observed, self.plan, self.on, first, queried_members)?;
         if first {
-            seen.alerts = observed.alerts;
+            situation.alerts = observed.alerts;
         }
         Ok(())
     }
 
     pub(super) fn update_states(
         &self,
-        seen: &mut Situation,
+        situation: &mut Situation,
         members: &[&Member],
     ) -> Result<(), Failure> {
         let observed = self.observer(members).observe(&[Topic::Containers]);
         let states = observed
             .all_states(self.plan)
             .map_err(|unreachable| Failure::Machine(unreachable.join("; ")))?;
-        seen.states.extend(states);
+        situation.states.extend(states);
         Ok(())
     }
 }
 
 /// Whether the newest of the times that Kubernetes has printed is before the minute of `min`.
-fn is_behind(reply: Result<String, String>, min: i64) -> Answer {
+fn is_clock_behind(reply: Result<String, String>, min: i64) -> Answer {
     let text = match reply {
         Ok(text) => text,
         Err(why) => return Answer::Unknown(why),
@@ -178,7 +180,7 @@ mod tests {
         let noon = "2027-01-01T12:00:30Z".parse::<jiff::Timestamp>().unwrap();
         let judge = |reply: Result<&str, &str>| {
             let reply = reply.map(str::to_owned).map_err(str::to_owned);
-            is_behind(reply, noon.as_second())
+            is_clock_behind(reply, noon.as_second())
         };
         let [early, timely] = ["2027-01-01T11:59:59.5Z\n", "2027-01-01T12:00:01.000000Z\n"];
         assert_eq!(judge(Ok(early)), Answer::Yes);
@@ -187,9 +189,9 @@ mod tests {
             let Answer::Unknown(why) = judge(reply) else {
                 panic!("{reply:?}");
             };
-            let mut seen = Situation::default();
-            seen.unknown_clock = Some(why);
-            let refusal = seen.ensure_certificates_usable(Vec::new(), String::new());
+            let mut situation = Situation::default();
+            situation.clock_error = Some(why);
+            let refusal = situation.ensure_certificates_usable(Vec::new(), String::new());
             assert!(format!("{refusal:?}").contains("cannot tell the time"));
         }
     }

@@ -10,28 +10,28 @@ use std::collections::BTreeSet;
 
 use lurus_spec::plan::Kind;
 
-use super::{Rotation, numbered, pods, steps, warning};
+use super::{Rotation, numbered_phase, pods, steps, warning};
 use crate::observe::hosts::Observed;
 use crate::planner::rotation::passwords::Passwords;
 use crate::planner::rotation::{Change, Planner};
 use crate::run::{Consent, Operation, Phase};
 use crate::safety::CheckedPlan;
 use crate::safety::rotation::Situation;
-use crate::secrets::rotation::Pending;
+use crate::secrets::rotation::PendingRotation;
 use crate::step::Stage;
 use crate::system::outcome::Failure;
 use crate::system::target::On;
-use crate::system::terminal::{HEADING, SUCCESS, WARNING, count, eprint, print};
+use crate::system::terminal::{HEADING, SUCCESS, WARNING, eprint, pluralize, print};
 
 pub(super) struct Run<'a> {
     rotation: &'a Rotation<'a>,
-    pending: Pending,
+    pending: PendingRotation,
     passwords: Passwords<'a>,
     planner: Planner<'a>,
     phases: Vec<Phase>,
     overview: String,
     /// Whether the operator has named no secret.
-    is_all: bool,
+    rotates_all: bool,
     /// The changes whose new values are in the copies of the target.
     distributed: BTreeSet<usize>,
 }
@@ -58,25 +58,29 @@ impl<'a> Run<'a> {
         let (pending, changes) = store.pending(names)?;
         let has_begun = changes.iter().any(|change| change.is_resumed);
         if has_begun {
-            seen.leave_out_empty_hosts(plan);
+            seen.skip_empty_hosts(plan);
         } else {
             seen.drift = rotation.drift(observed);
         }
         let passwords = Passwords::new(plan, on, &seen, changes)?;
-        for why in passwords.skipped() {
+        for why in passwords.postponed_notes() {
             eprint(&format!("{WARNING}skipped:{WARNING:#} {why}\n"));
         }
         let rounds = &passwords.rounds;
-        let due = Vec::from_iter(rounds.iter().flat_map(|round| passwords.due(round, &seen)));
-        rotation.query_members(&mut seen, &due, true)?;
+        let to_restart = Vec::from_iter(
+            rounds
+                .iter()
+                .flat_map(|round| passwords.members_to_restart(round, &seen)),
+        );
+        rotation.query_members(&mut seen, &to_restart, true)?;
         let mut preview = Planner::new(plan, on, seen, has_begun, rotation.outage.waivers);
-        let (planner, mut phases) = (preview.confirmed(), Vec::new());
+        let (planner, mut phases) = (preview.for_confirmed_run(), Vec::new());
         let mut overview = String::from_iter(passwords.changes.iter().map(Change::text));
         overview += &format!("{HEADING}{}{HEADING:#} needs these steps\n", plan.folder);
         for round in rounds {
             let checked = passwords.plan(round, &mut preview)?;
             overview += &steps(&round.number, &checked);
-            phases.push(numbered(&round.number, checked));
+            phases.push(numbered_phase(&round.number, checked));
         }
         overview.extend(preview.warnings.iter().map(|text| warning(text)));
         Ok(Self {
@@ -86,7 +90,7 @@ impl<'a> Run<'a> {
             planner,
             phases,
             overview,
-            is_all: names.is_empty(),
+            rotates_all: names.is_empty(),
             distributed: BTreeSet::new(),
         })
     }
@@ -97,9 +101,9 @@ impl<'a> Run<'a> {
             return print("there is no secret to rotate\n");
         }
         let (cluster, target) = (&rotation.plan.folder, rotation.on.name());
-        let what = format!("{} of {cluster} on {target}", count(changes, "secret"));
+        let what = format!("{} of {cluster} on {target}", pluralize(changes, "secret"));
         // After a rotation has ended, the command that resumed it begins a new one.
-        let question = match (self.planner.is_resumed, self.is_all) {
+        let question = match (self.planner.is_resumed, self.rotates_all) {
             (true, _) => format!("resume the rotation of {what}?"),
             (false, true) => format!("no rotation is unfinished; start a new rotation of {what}?"),
             (false, false) => format!("rotate {what}?"),
@@ -115,27 +119,31 @@ impl<'a> Run<'a> {
         let store = &self.rotation.store;
         store
             .begin(&self.pending, &self.passwords.changes)
-            .map_err(|failure| failure.then("no member was changed: run the same command again"))?;
-        let resume = store.resume();
+            .map_err(|failure| {
+                failure.with_advice("no member was changed: run the same command again")
+            })?;
+        let resume = store.resume_command();
         eprint(&format!("if this is interrupted, `{resume}` resumes it\n"));
-        let mut begun = self
+        let mut resumed_changes = self
             .passwords
             .postponed
             .iter()
             .filter(|change| change.is_resumed);
-        begun.try_for_each(|change| store.abort(&self.pending, &change.name))
+        resumed_changes.try_for_each(|change| store.abort(&self.pending, &change.variable))
     }
 
-    fn copy(&mut self, place: usize) -> Result<(), Failure> {
+    fn distribute_values(&mut self, place: usize) -> Result<(), Failure> {
         if !self.distributed.insert(place) {
             return Ok(());
         }
         let rotation = self.rotation;
-        rotation.store.copy(&self.passwords.changes[place].name)?;
+        rotation
+            .store
+            .distribute_secret(&self.passwords.changes[place].variable)?;
         // Kubernetes has the values once for all members. A host gets its copy with each member.
         if rotation.on == On::K3s {
             let provided = pods::provided_secret(rotation.plan)
-                .and_then(|copy| (rotation.ask)(&copy.apply_command));
+                .and_then(|copy| (rotation.run_query)(&copy.apply_command));
             provided.map_err(Failure::Machine)?;
         }
         Ok(())
@@ -144,14 +152,17 @@ impl<'a> Run<'a> {
     /// Compose leaves a container alone that has the values, but Kubernetes would replace the pod again.
     fn skip_current_pods(&mut self, phase: usize) -> Result<(), Failure> {
         let (rotation, round) = (self.rotation, &self.passwords.rounds[phase]);
-        for (group, member) in self.passwords.due(round, &self.planner.observed) {
+        for (group, member) in self
+            .passwords
+            .members_to_restart(round, &self.planner.observed)
+        {
             if group.kind == Kind::Service
-                && pods::has_values(rotation.plan, group, member, rotation.ask)
+                && pods::has_current_secrets(rotation.plan, group, member, rotation.run_query)
                     .map_err(Failure::Machine)?
             {
-                for place in &round.of {
+                for place in &round.change_indices {
                     let change = &mut self.passwords.changes[*place];
-                    change.finished.insert(member.name.to_string());
+                    change.finished_members.insert(member.name.to_string());
                 }
             }
         }
@@ -173,46 +184,48 @@ impl Operation for Run<'_> {
             }
         }
         if self.passwords.rounds[phase].needs_copies() {
-            for place in self.passwords.rounds[phase].of.clone() {
-                self.copy(place)?;
+            for place in self.passwords.rounds[phase].change_indices.clone() {
+                self.distribute_values(place)?;
             }
             if has_begun && rotation.on == On::K3s {
                 self.skip_current_pods(phase)?;
             }
         }
         let round = &self.passwords.rounds[phase];
-        let due = self.passwords.due(round, &self.planner.observed);
-        rotation.query_members(&mut self.planner.observed, &due, false)?;
+        let to_restart = self
+            .passwords
+            .members_to_restart(round, &self.planner.observed);
+        rotation.query_members(&mut self.planner.observed, &to_restart, false)?;
         self.passwords.plan(round, &mut self.planner).map(Some)
     }
 
     fn secrets(&self, phase: usize) -> Vec<String> {
-        let names = self.passwords.names(&self.passwords.rounds[phase]);
+        let names = self.passwords.variable_names(&self.passwords.rounds[phase]);
         let values = names.into_iter().map(|name| &self.pending.values[name]);
         values
             .flat_map(|value| [value.new.clone(), value.old.clone()])
             .collect()
     }
 
-    fn succeeded(&mut self, phase: usize, stage: &Stage, _: &str) -> Result<(), Failure> {
+    fn on_stage_success(&mut self, phase: usize, stage: &Stage, _: &str) -> Result<(), Failure> {
         let round = &self.passwords.rounds[phase];
         if !round.finishes_members() {
             return Ok(());
         }
-        let names = self.passwords.names(round);
+        let names = self.passwords.variable_names(round);
         self.rotation
             .store
-            .note(&self.pending, &names, &stage.restarts)
+            .record_finished_members(&self.pending, &names, &stage.restarts)
     }
 
     fn end(&mut self, phase: usize) -> Result<(), Failure> {
-        for place in self.passwords.rounds[phase].completed.clone() {
-            self.copy(place)?;
+        for place in self.passwords.rounds[phase].completed_changes.clone() {
+            self.distribute_values(place)?;
             let change = &self.passwords.changes[place];
             self.rotation.store.end(change)?;
-            let mut message = format!("{SUCCESS}changed:{SUCCESS:#} {}\n", change.name);
-            if change.is_key {
-                message += &self.rotation.store.previous_key_path(&change.name);
+            let mut message = format!("{SUCCESS}changed:{SUCCESS:#} {}\n", change.variable);
+            if change.is_encryption_key {
+                message += &self.rotation.store.previous_key_path(&change.variable);
             }
             // A lost terminal is no reason to leave the other secrets half-way.
             let _ = print(&message);
@@ -220,22 +233,22 @@ impl Operation for Run<'_> {
         Ok(())
     }
 
-    fn advise(&self, phase: usize, failure: Failure, _: bool) -> Failure {
-        let names = self.passwords.names(&self.passwords.rounds[phase]);
+    fn add_advice(&self, phase: usize, failure: Failure, _: bool) -> Failure {
+        let names = self.passwords.variable_names(&self.passwords.rounds[phase]);
         let is = match names.len() {
             0 if phase == 0 => return failure,
             0 => {
                 return failure
-                    .then("all members have the new values, so there is nothing to resume");
+                    .with_advice("all members have the new values, so there is nothing to resume");
             }
             1 => "is",
             _ => "are",
         };
         let (names, store) = (names.join(", "), &self.rotation.store);
-        failure.then(&format!(
+        failure.with_advice(&format!(
             "{names} {is} only partly rotated: fix the cause, and run `{}` to resume\n\
              to roll back instead, first swap the old and the new value of {names} in {}",
-            store.resume(),
+            store.resume_command(),
             store.display_path()
         ))
     }

@@ -59,8 +59,8 @@ fn stages(down: &[String], work: impl FnOnce(&mut Rotation<'_>)) -> Vec<Stage> {
     let generated = Utf8PathBuf::try_from(folder.path().join("generated")).unwrap();
     let workspace = &Workspace::new(Spec::default(), Some(generated)).unwrap();
     let compiled = &TEMPLATE.compiled[0];
-    reconcile(workspace, compiled, Scope::Deployed, MissingPolicy::Named).unwrap();
-    let mut shell = shell(workspace.above_generated());
+    reconcile(workspace, compiled, Scope::Deployed, MissingPolicy::Report).unwrap();
+    let mut shell = shell(workspace.generated_parent());
     shell.prelude.insert_str(0, FUNCTIONS);
     shell.prelude += "lock() { :; }; unlock() { :; }; read_history() { :; }\n";
     let stages = RefCell::new(Vec::new());
@@ -69,11 +69,11 @@ fn stages(down: &[String], work: impl FnOnce(&mut Rotation<'_>)) -> Vec<Stage> {
         plan: &compiled.plans["hosts"],
         on: On::Hosts,
         outage: Outage {
-            without: down,
+            down_hosts: down,
             waivers: Waivers::default(),
         },
         shell: &shell,
-        ask: &|line| Ok(state(workspace, line)),
+        run_query: &|line| Ok(state(workspace, line)),
         simulator: Some(&|stage, _| {
             stages.borrow_mut().push(stage.clone());
             Ok(String::new())
@@ -149,7 +149,9 @@ fn with_a_host_down_outages_are_shown_and_a_new_ca_needs_consent_unless_it_has_b
         store
             .prepare(Phase::TrustBoth, secrets::certificate::now())
             .unwrap();
-        store.record(Phase::TrustBoth, &BTreeSet::new()).unwrap();
+        store
+            .record_progress(Phase::TrustBoth, &BTreeSet::new())
+            .unwrap();
         plan(rotation, Phase::TrustBoth).unwrap();
     });
     assert!(stages.is_empty());

@@ -8,8 +8,8 @@ use serde_json::Value;
 use crate::backend::runtime::RunQuery;
 
 /// Says if Kubernetes has other secrets than the copy on this machine: members would get several new values at once.
-pub(super) fn difference(plan: &Plan, ask: &RunQuery<'_>) -> Option<String> {
-    let compared = provided_secret(plan).and_then(|provided| ask(&provided.differs));
+pub(super) fn secrets_drift(plan: &Plan, ask: &RunQuery<'_>) -> Option<String> {
+    let compared = provided_secret(plan).and_then(|provided| ask(&provided.differs_commands));
     match compared {
         Ok(said) if said.is_empty() => None,
         Ok(_) => Some("Kubernetes does not have the current secrets".to_owned()),
@@ -27,13 +27,13 @@ pub(super) fn provided_secret(plan: &Plan) -> Result<ProvidedSecret, String> {
 }
 
 /// Whether the pod of a member was made with the values that Kubernetes has now, in a rotation that was interrupted after that.
-pub(super) fn has_values(
+pub(super) fn has_current_secrets(
     plan: &Plan,
     workload: &Workload,
     member: &Member,
     ask: &RunQuery<'_>,
 ) -> Result<bool, String> {
-    let times = ask(&K3s::applied_since(plan))?;
+    let times = ask(&K3s::applied_since_command(plan))?;
     let kubectl = format!("kubectl -n {}", plan.identity().project());
     let group = &workload.name;
     let line = format!("{kubectl} get pods -l app.kubernetes.io/name={group} -o json");
@@ -41,14 +41,16 @@ pub(super) fn has_values(
     let pods = pods["items"].as_array().into_iter().flatten();
     // A restart replaces the oldest pod of a Deployment, whichever member it names.
     let own = pods.filter(|pod| {
-        let is_own = K3s::member(plan, pod).is_some_and(|known| known.name == member.name);
-        pod["metadata"]["deletionTimestamp"].is_null() && (is_own || is_deployment(plan, workload))
+        let is_member_pod =
+            K3s::member_of_pod(plan, pod).is_some_and(|known| known.name == member.name);
+        pod["metadata"]["deletionTimestamp"].is_null()
+            && (is_member_pod || is_deployment(plan, workload))
     });
-    let made = own
+    let created_at = own
         .filter_map(|own| own["metadata"]["creationTimestamp"].as_str())
         .min();
-    let times = made.zip(times.split_whitespace().max());
-    Ok(times.is_some_and(|(made, given)| made > given))
+    let times = created_at.zip(times.split_whitespace().max());
+    Ok(times.is_some_and(|(created_at, given)| created_at > given))
 }
 
 #[cfg(test)]
@@ -57,7 +59,7 @@ mod tests {
 
     use super::*;
     use crate::backend::runtime::{K3sRuntime, Runtime as _};
-    use crate::step::{Reason, Restart};
+    use crate::step::{Restart, RestartReason};
 
     /// An interruption before the last member would else give all others new pods again, and PostgreSQL another primary.
     #[test]
@@ -65,10 +67,10 @@ mod tests {
         let compiled = crate::fixture::minimal();
         let plan = &compiled.plans[K3s.name()];
         let (workload, member) = plan.member(&"pg-2".parse().unwrap()).unwrap();
-        let has_values = |made: &str, metadata: &str| {
+        let has_values = |created_at: &str, metadata: &str| {
             let labels = r#""labels": {"app.kubernetes.io/name": "pg"}"#;
             let pod = format!(
-                r#"{{"items": [{{"metadata": {{"name": "pg-2", "creationTimestamp": "{made}", {metadata} {labels}}}}}]}}"#
+                r#"{{"items": [{{"metadata": {{"name": "pg-2", "creationTimestamp": "{created_at}", {metadata} {labels}}}}}]}}"#
             );
             let ask = |line: &str| {
                 Ok(match line.contains("get secret variables") {
@@ -76,7 +78,7 @@ mod tests {
                     false => pod.clone(),
                 })
             };
-            has_values(plan, workload, member, &ask).unwrap()
+            has_current_secrets(plan, workload, member, &ask).unwrap()
         };
         assert!(has_values("2026-12-21T10:05:01Z", ""));
         assert!(!has_values("2026-12-21T10:05:00Z", ""));
@@ -95,7 +97,7 @@ mod tests {
         let task = Restart {
             workload: task,
             member: &task.members[0],
-            reason: Reason::Secrets,
+            reason: RestartReason::Secrets,
             is_running: false,
         };
         let line = K3sRuntime::new(plan).restart(&[task]).concat();

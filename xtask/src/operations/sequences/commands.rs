@@ -10,11 +10,11 @@ use crate::Spec;
 use crate::fixture::template::shell;
 use crate::observe::hosts::Observed;
 use crate::observe::secrets::LocalSecrets;
-use crate::operations::members::named;
+use crate::operations::members::members_named;
 use crate::operations::rollout::{Options, Rollout};
 use crate::planner::encryption::Pass;
 use crate::planner::in_place::InPlace;
-use crate::planner::rollout::{Differences, Extent};
+use crate::planner::rollout::{Differences, RolloutExtent};
 use crate::repo::commit::Checkout;
 use crate::repo::workspace::Workspace;
 use crate::run::Consent;
@@ -25,13 +25,13 @@ use crate::system::outcome::Failure;
 use crate::system::target::On;
 
 #[derive(Clone, Debug)]
-pub(super) enum Stop {
+pub(super) enum CommandError {
     Refused(String),
     /// Nothing that the operator could do would make up for it.
     Fault(String),
 }
 
-impl From<Failure> for Stop {
+impl From<Failure> for CommandError {
     fn from(failure: Failure) -> Self {
         match failure {
             Failure::Machine(text) => Self::Refused(text),
@@ -48,7 +48,7 @@ struct Run {
     steps: Vec<String>,
     outages: BTreeSet<String>,
     /// If they are wanted, the states after the steps that changed something, with their titles.
-    cuts: Option<Vec<(String, SimulatedCluster)>>,
+    interruption_states: Option<Vec<(String, SimulatedCluster)>>,
 }
 
 pub(super) struct Terminal {
@@ -56,7 +56,7 @@ pub(super) struct Terminal {
     workspace: Workspace,
     options: Options,
     /// By the line and the state in which it was typed.
-    runs: BTreeMap<String, (Run, Result<(), Stop>)>,
+    runs: BTreeMap<String, (Run, Result<(), CommandError>)>,
     /// By the files that are compared.
     differences: BTreeMap<String, Differences>,
 }
@@ -66,14 +66,14 @@ impl Terminal {
         let workspace = Workspace::new(Spec::default(), None).unwrap();
         Self {
             options: Options {
-                on: On::Hosts,
+                target: On::Hosts,
                 consent: Consent::new(true, false),
                 waivers: Default::default(),
                 checkout: Checkout::of(&workspace, "shop"),
-                from: None,
+                former_host: None,
                 rolls_back: false,
                 starts_empty: false,
-                extent: Extent::Full,
+                extent: RolloutExtent::Full,
             },
             workspace,
             runs: BTreeMap::new(),
@@ -82,17 +82,17 @@ impl Terminal {
     }
 
     /// The states that an undisturbed command goes through.
-    pub(super) fn cuts(
+    pub(super) fn interruption_states(
         &mut self,
         world: &SimulatedCluster,
         commit: &'static Commit,
         line: &str,
     ) -> Vec<(String, SimulatedCluster)> {
         let mut run = Run::from(world);
-        run.cuts = Some(vec![("the start".to_owned(), world.clone())]);
+        run.interruption_states = Some(vec![("the start".to_owned(), world.clone())]);
         self.command(&mut run, commit, line).unwrap();
         assert!(!run.steps.is_empty(), "`{line}` has nothing to do");
-        run.cuts.unwrap()
+        run.interruption_states.unwrap()
     }
 
     pub(super) fn run(
@@ -100,7 +100,7 @@ impl Terminal {
         world: &mut SimulatedCluster,
         commit: &'static Commit,
         line: &str,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), CommandError> {
         let (run, result) = self.cached(world, commit, line);
         *world = run.cluster;
         result
@@ -123,11 +123,13 @@ impl Terminal {
         &mut self,
         world: &SimulatedCluster,
         commit: &'static Commit,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), CommandError> {
         let (run, result) = self.cached(world, commit, super::ROLLOUT);
         match run.steps.first() {
             None => result,
-            Some(title) => Err(Stop::Fault(format!("another rollout has work: {title}"))),
+            Some(title) => Err(CommandError::Fault(format!(
+                "another rollout has work: {title}"
+            ))),
         }
     }
 
@@ -136,7 +138,7 @@ impl Terminal {
         world: &SimulatedCluster,
         commit: &'static Commit,
         line: &str,
-    ) -> (Run, Result<(), Stop>) {
+    ) -> (Run, Result<(), CommandError>) {
         let key = format!("{line} {commit:?} {world:?}");
         if !self.runs.contains_key(&key) {
             let mut run = Run::from(world);
@@ -146,7 +148,12 @@ impl Terminal {
         self.runs[&key].clone()
     }
 
-    fn command(&mut self, run: &mut Run, commit: &'static Commit, line: &str) -> Result<(), Stop> {
+    fn command(
+        &mut self,
+        run: &mut Run,
+        commit: &'static Commit,
+        line: &str,
+    ) -> Result<(), CommandError> {
         let line = line.replace(" --on hosts", "");
         match &Vec::from_iter(line.split(' '))[..] {
             ["rollout", "shop", flags @ ..] => {
@@ -163,14 +170,16 @@ impl Terminal {
                     .values()
                     .any(|host| !host.volumes.is_empty())
                 {
-                    return Err(Stop::Fault("`--site` refuses hosts with data".to_owned()));
+                    return Err(CommandError::Fault(
+                        "`--site` refuses hosts with data".to_owned(),
+                    ));
                 }
                 self.command(run, commit, "rollout shop --start-empty")
             }
             ["restore", "shop", "pg"] => {
-                let mut members = named(commit.plan(), "pg")?.into_iter();
+                let mut members = members_named(commit.plan(), "pg")?.into_iter();
                 if members.all(|(group, one)| !run.cluster.runs(group, &Instance::of(one))) {
-                    return Err(Stop::Fault("pg has not started".to_owned()));
+                    return Err(CommandError::Fault("pg has not started".to_owned()));
                 }
                 run.cluster
                     .hosts
@@ -180,18 +189,18 @@ impl Terminal {
             }
             // A procedure has no effects that the checker knows, so this is what its runbook promises.
             ["run", "shop", "quorum-recovery", member] => {
-                let (workload, _) = named(commit.plan(), member)?[0];
+                let (workload, _) = members_named(commit.plan(), member)?[0];
                 let voters = &mut run.cluster.group(workload.name.as_str()).voters;
                 voters.retain(|one| one.member == *member);
                 Ok(())
             }
             ["switchover", "shop", store, "--to", member] => {
-                let primary = Instance::of(named(commit.plan(), member)?[0].1);
+                let primary = Instance::of(members_named(commit.plan(), member)?[0].1);
                 run.cluster.group(store).primaries = [primary].into();
                 Ok(())
             }
             words => {
-                let plan = in_place(commit, &run.cluster.observe(commit, &[]), words)?;
+                let plan = plan_in_place(commit, &run.cluster.observe(commit, &[]), words)?;
                 run.replay(commit, &plan)
             }
         }
@@ -201,29 +210,29 @@ impl Terminal {
         &mut self,
         run: &mut Run,
         commit: &'static Commit,
-        without: &[String],
-    ) -> Result<(), Stop> {
+        down_hosts: &[String],
+    ) -> Result<(), CommandError> {
         let (options, secrets) = (&self.options, &LocalSecrets::default());
         let whole = Rollout {
             workspace: &self.workspace,
             description: &commit.description,
             compiled: &commit.description.compiled[0],
             plan: commit.plan(),
-            shell: &shell(self.workspace.above_generated()),
+            shell: &shell(self.workspace.generated_parent()),
             images: &SavedImages::default(),
-            without,
+            down_hosts,
             timeout: None,
             skips_migrations: false,
             pass: &Pass::default(),
         };
-        let mut observed = run.cluster.observe(commit, without);
+        let mut observed = run.cluster.observe(commit, down_hosts);
         whole.planner(options, secrets).admit(&observed)?;
         let mut passes = whole.passes(options, &observed)?;
         let last = passes.pop().unwrap_or_default();
-        let between = passes
+        let intermediate = passes
             .iter()
-            .map(|pass| (pass, commit.settings.during(Some(pass))));
-        for (at, (pass, files)) in between.chain([(&last, commit)]).enumerate() {
+            .map(|pass| (pass, commit.settings.pass_description(Some(pass))));
+        for (at, (pass, files)) in intermediate.chain([(&last, commit)]).enumerate() {
             let rollout = Rollout {
                 description: &files.description,
                 compiled: &files.description.compiled[0],
@@ -232,13 +241,13 @@ impl Terminal {
                 ..whole
             };
             if at > 0 || pass.places_members() {
-                observed = run.cluster.observe(files, without);
+                observed = run.cluster.observe(files, down_hosts);
                 rollout.planner(options, secrets).admit(&observed)?;
             }
             let plan = &rollout.order_components(options, &observed.hosts)?;
-            let differences = self
-                .differences
-                .entry(compared(&run.cluster, files, &observed));
+            let differences =
+                self.differences
+                    .entry(differences_cache_key(&run.cluster, files, &observed));
             let differences = differences
                 .or_insert_with(|| Differences::of(&files.description, &observed).unwrap());
             let rollout = Rollout { plan, ..rollout };
@@ -254,7 +263,7 @@ impl Terminal {
 }
 
 /// All that [`Differences`] depend on. Former hosts keep their names here.
-fn compared(world: &SimulatedCluster, commit: &Commit, observed: &Observed) -> String {
+fn differences_cache_key(world: &SimulatedCluster, commit: &Commit, observed: &Observed) -> String {
     let hosts = observed.hosts.keys().map(|name| {
         let host = world.hosts.get(name).filter(|host| host.home.is_some());
         let files = host.map(|item| {
@@ -270,18 +279,24 @@ fn compared(world: &SimulatedCluster, commit: &Commit, observed: &Observed) -> S
     format!("{commit:?} {:?}", Vec::from_iter(hosts))
 }
 
-fn in_place(commit: &Commit, observed: &Observed, args: &[&str]) -> Result<CheckedPlan, Failure> {
+fn plan_in_place(
+    commit: &Commit,
+    observed: &Observed,
+    args: &[&str],
+) -> Result<CheckedPlan, Failure> {
     let plan = commit.plan();
     let cluster = InPlace::of(plan, On::Hosts, observed, Default::default())?;
-    let host = |name: &str| cluster.named(&[name.to_owned()]);
+    let host = |name: &str| cluster.resolve_hosts(&[name.to_owned()]);
     match args {
         ["restart", "shop", names @ ..] => {
-            let members = names.iter().flat_map(|name| named(plan, name).unwrap());
+            let members = names
+                .iter()
+                .flat_map(|name| members_named(plan, name).unwrap());
             let members = members.filter(|(group, _)| group.kind == Kind::Service);
             cluster.restart(&Vec::from_iter(members.map(|(_, one)| &one.name)))
         }
         ["switchover", "shop", store] => {
-            let mut members = named(plan, store)?.into_iter();
+            let mut members = members_named(plan, store)?.into_iter();
             let primary = members.find(|(_, one)| cluster.leaders.contains(one.name.as_str()));
             let (group, primary) = primary.unwrap();
             cluster.switchover(group, primary)
@@ -300,26 +315,26 @@ impl From<&SimulatedCluster> for Run {
             cluster: world.clone(),
             steps: Vec::new(),
             outages: BTreeSet::new(),
-            cuts: None,
+            interruption_states: None,
         }
     }
 }
 
 impl Run {
-    fn replay(&mut self, commit: &'static Commit, plan: &CheckedPlan) -> Result<(), Stop> {
-        self.cluster.describe(commit);
+    fn replay(&mut self, commit: &'static Commit, plan: &CheckedPlan) -> Result<(), CommandError> {
+        self.cluster.apply_description(commit);
         for name in plan.outages() {
             self.outages.insert(name.clone());
             let group = self.cluster.group(name);
             if group.ready.len().min(group.described.len()) >= 3 {
-                return Err(Stop::Fault(format!("{name} has a needless outage")));
+                return Err(CommandError::Fault(format!("{name} has a needless outage")));
             }
         }
         for step in plan.stages().iter().flat_map(|stage| &stage.steps) {
             let title = step.action.title();
             let result = self.cluster.apply(commit, step);
-            result.map_err(|why| Stop::Fault(format!("at \"{title}\", {why}")))?;
-            if let Some(cuts) = &mut self.cuts
+            result.map_err(|why| CommandError::Fault(format!("at \"{title}\", {why}")))?;
+            if let Some(cuts) = &mut self.interruption_states
                 && cuts.last().is_none_or(|(_, last)| *last != self.cluster)
             {
                 cuts.push((title.clone(), self.cluster.clone()));
@@ -335,7 +350,7 @@ fn a_plan_that_lacks_its_switchover_is_found_out() {
     let commit = super::TEMPLATE.commit();
     let mut world = SimulatedCluster::deployed(commit);
     let args = ["maintenance", "shop", "node-1"];
-    let plan = in_place(commit, &world.observe(commit, &[]), &args).unwrap();
+    let plan = plan_in_place(commit, &world.observe(commit, &[]), &args).unwrap();
     let steps = plan.stages().iter().flat_map(|stage| &stage.steps);
     let mut steps = steps.filter(|step| !step.action.id().starts_with("move-primaries"));
     let why = steps

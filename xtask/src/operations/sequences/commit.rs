@@ -15,7 +15,7 @@ use lurus_spec::prelude::Cluster;
 use lurus_spec::settings::NAME;
 use lurus_spec::targets::compose::ComposeFile;
 
-use crate::observe::facts::{COMPOSE, Files};
+use crate::observe::facts::{COMPOSE_FILE, Files};
 use crate::observe::former_hosts;
 use crate::planner::encryption::Pass;
 use crate::repo::description::Description;
@@ -24,7 +24,7 @@ use crate::repo::sync::Scope;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Settings {
     /// Another cluster, from the numbers of its hosts.
-    other: Option<fn(&[u8]) -> Cluster>,
+    other_cluster: Option<fn(&[u8]) -> Cluster>,
     is_light: bool,
     has_store_hosts: bool,
     /// Their numbers.
@@ -35,7 +35,7 @@ pub(super) struct Settings {
 }
 
 pub(super) const TEMPLATE: Settings = Settings {
-    other: None,
+    other_cluster: None,
     is_light: false,
     has_store_hosts: false,
     hosts: &[1, 2, 3],
@@ -44,7 +44,7 @@ pub(super) const TEMPLATE: Settings = Settings {
     encryption: None,
 };
 
-pub(super) const LIGHT: Settings = Settings {
+pub(super) const LIGHT_TEMPLATE: Settings = Settings {
     is_light: true,
     ..TEMPLATE
 };
@@ -56,21 +56,21 @@ pub(super) fn address(host: &str) -> String {
 impl Settings {
     pub(super) fn of(cluster: fn(&[u8]) -> Cluster) -> Self {
         Self {
-            other: Some(cluster),
+            other_cluster: Some(cluster),
             ..TEMPLATE
         }
     }
 
     pub(super) fn with_store_hosts(mut self) -> Self {
         self.has_store_hosts = true;
-        self.on(&[1, 2, 3, 4, 5, 6])
+        self.with_hosts(&[1, 2, 3, 4, 5, 6])
     }
 
-    pub(super) fn on(self, hosts: &'static [u8]) -> Self {
+    pub(super) fn with_hosts(self, hosts: &'static [u8]) -> Self {
         Self { hosts, ..self }
     }
 
-    pub(super) fn released(mut self) -> Self {
+    pub(super) fn with_release(mut self) -> Self {
         self.release += 1;
         self
     }
@@ -80,17 +80,17 @@ impl Settings {
         self
     }
 
-    pub(super) fn encrypted(mut self, state: Encryption) -> Self {
+    pub(super) fn with_encryption(mut self, state: Encryption) -> Self {
         self.encryption = Some(state);
         self
     }
 
     pub(super) fn commit(self) -> &'static Commit {
-        self.during(None)
+        self.pass_description(None)
     }
 
     /// The description of a pass on the way to these settings.
-    pub(super) fn during(self, pass: Option<&Pass>) -> &'static Commit {
+    pub(super) fn pass_description(self, pass: Option<&Pass>) -> &'static Commit {
         static ALL: Mutex<BTreeMap<String, &OnceLock<Commit>>> = Mutex::new(BTreeMap::new());
         let mut all = ALL.lock().unwrap();
         let entry = all.entry(format!("{self:?} {pass:?}"));
@@ -147,7 +147,7 @@ pub(super) struct Folder {
 
 impl Commit {
     fn of(settings: Settings, pass: Option<&Pass>) -> Self {
-        let mut cluster = match settings.other {
+        let mut cluster = match settings.other_cluster {
             Some(cluster) => cluster(settings.hosts),
             None => described::clusters(settings.text().leak()).remove(0),
         };
@@ -155,20 +155,20 @@ impl Commit {
             cluster = cluster.encryption(state);
         }
         if let Some(pass) = pass {
-            pass.hold(&mut cluster);
+            pass.apply_to_description(&mut cluster);
         }
         cluster
             .omitted
             .retain(|(_, target)| target.value.as_str() != "local");
         let compiled = lurus_spec::compile(&cluster.without_target("local")).unwrap();
-        let hosts = former_hosts::in_use(&compiled.plans["hosts"]).into_iter();
+        let hosts = former_hosts::hosts_in_use(&compiled.plans["hosts"]).into_iter();
         let hosts = hosts.map(|host| {
             let folder = format!("shop/hosts/{host}/");
             let files = compiled.tree.iter().filter_map(|(path, file)| {
                 let path = path.as_str();
                 let record = path.strip_prefix("shop/").filter(|name| *name == NAME);
-                let inside = path.strip_prefix(&folder).or(record)?;
-                Some((inside.to_owned(), file.text.clone()))
+                let relative_path = path.strip_prefix(&folder).or(record)?;
+                Some((relative_path.to_owned(), file.text.clone()))
             });
             (host.to_owned(), Folder::of(files.collect()))
         });
@@ -177,7 +177,7 @@ impl Commit {
             hosts: hosts.collect(),
             description: Description {
                 compiled: vec![compiled],
-                named: BTreeMap::new(),
+                all_clusters: BTreeMap::new(),
                 scope: Scope::All,
             },
         }
@@ -203,7 +203,7 @@ impl fmt::Debug for Commit {
 
 impl Folder {
     fn of(files: BTreeMap<String, String>) -> Self {
-        let compose = ComposeFile::read(&files[COMPOSE]).unwrap();
+        let compose = ComposeFile::parse(&files[COMPOSE_FILE]).unwrap();
         let digests = compose.services.iter().map(|(name, service)| {
             let mut hasher = DefaultHasher::new();
             format!("{service:?}").hash(&mut hasher);

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::commands::{Stop, Terminal};
+use super::commands::{CommandError, Terminal};
 use super::commit::Commit;
 use super::simulated_cluster::SimulatedCluster;
 
 pub(super) const ROLLOUT: &str = "rollout shop";
 /// How many cases of a rollout run without `PLAN_CASES`.
-const SAMPLE: usize = 2;
+const SAMPLE_SIZE: usize = 2;
 /// As in the sequence test.
 const MAX_COMMANDS: usize = 3;
 
@@ -28,13 +28,13 @@ pub(super) fn explore(
     line: &str,
 ) -> SimulatedCluster {
     let mut operator = Operator::new();
-    let cuts = operator.terminal.cuts(start, commit, line);
+    let cuts = operator.terminal.interruption_states(start, commit, line);
     let end = &cuts[cuts.len() - 1].1;
     let goal = match line.starts_with("maintenance") && !line.ends_with("--end") {
         true => end.facts(),
         false => SimulatedCluster::deployed(commit).facts(),
     };
-    same(&end.facts(), &goal).unwrap();
+    ensure_same_facts(&end.facts(), &goal).unwrap();
 
     let mut deployed = start.hosts.values().filter_map(|host| host.home);
     let previous = deployed.find(|other| *other != commit);
@@ -61,8 +61,8 @@ pub(super) fn explore(
             Some(previous) => operator.revert(cut, commit, previous, &start.facts()),
             None => operator.converge(cut, commit, line, event, &goal),
         };
-        let typed = std::mem::take(&mut operator.typed).join("; ");
-        if let Err(Stop::Refused(why) | Stop::Fault(why)) = result {
+        let typed = std::mem::take(&mut operator.typed_lines).join("; ");
+        if let Err(CommandError::Refused(why) | CommandError::Fault(why)) = result {
             faults.push(format!("after \"{title}\", {event:?}, {typed}:\n    {why}"));
         }
     }
@@ -77,24 +77,27 @@ pub(super) fn sample<T: Copy>(cases: &[T]) -> impl Iterator<Item = T> {
     let size = match std::env::var("PLAN_CASES").as_deref() {
         Ok("all") => cases.len(),
         Ok(size) => size.parse().expect("PLAN_CASES is a number, or `all`"),
-        Err(_) => SAMPLE,
+        Err(_) => SAMPLE_SIZE,
     };
     (1..=size.min(cases.len())).map(|number| cases[number * PRIME % cases.len()])
 }
 
-pub(super) fn same(found: &BTreeSet<String>, goal: &BTreeSet<String>) -> Result<(), Stop> {
+pub(super) fn ensure_same_facts(
+    found: &BTreeSet<String>,
+    goal: &BTreeSet<String>,
+) -> Result<(), CommandError> {
     let problems = found.difference(goal).map(|fact| format!("still: {fact}"));
     let missing = goal.difference(found).map(|fact| format!("not: {fact}"));
     match Vec::from_iter(problems.chain(missing)).join(", ") {
         text if text.is_empty() => Ok(()),
-        text => Err(Stop::Fault(text)),
+        text => Err(CommandError::Fault(text)),
     }
 }
 
 pub(super) struct Operator {
     terminal: Terminal,
     /// The lines of this case.
-    typed: Vec<String>,
+    typed_lines: Vec<String>,
     /// If the host that stays is then lost, the move stops the last instances, and has to say so.
     moves_majority: bool,
 }
@@ -103,7 +106,7 @@ impl Operator {
     pub(super) fn new() -> Self {
         Self {
             terminal: Terminal::new(),
-            typed: Vec::new(),
+            typed_lines: Vec::new(),
             moves_majority: false,
         }
     }
@@ -115,13 +118,14 @@ impl Operator {
         commit: &'static Commit,
         previous: &'static Commit,
         goal: &BTreeSet<String>,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), CommandError> {
         let world = &mut cut.clone();
-        if let Err(Stop::Refused(text)) = self.terminal.run(&mut cut.clone(), previous, ROLLOUT)
+        if let Err(CommandError::Refused(text)) =
+            self.terminal.run(&mut cut.clone(), previous, ROLLOUT)
             && let Some(command) = advice(&text, world, previous)
             && command.starts_with("switchover ")
         {
-            self.follow(world, commit, ROLLOUT)?;
+            self.follow_advice(world, commit, ROLLOUT)?;
             self.type_line(world, commit, command)?;
         }
         self.converge(world, previous, ROLLOUT, Event::Reverted, goal)
@@ -135,25 +139,25 @@ impl Operator {
         line: &str,
         event: Event<'_>,
         goal: &BTreeSet<String>,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), CommandError> {
         let world = &mut cut.clone();
         if let Event::HostReturns(host) | Event::HostLost(host) = event {
             world.power_off(host);
             // A refusal may ask for the host, and the command then has to work once that is back.
-            let has_run = match self.follow(world, commit, line) {
-                Err(Stop::Refused(_)) => false,
+            let has_run = match self.follow_advice(world, commit, line) {
+                Err(CommandError::Refused(_)) => false,
                 result => result.map(|()| true)?,
             };
-            self.typed.push("later".to_owned());
+            self.typed_lines.push("later".to_owned());
             match (event, commit.hosts.contains_key(host)) {
                 (Event::HostLost(_), true) => {
-                    world.replace(host);
-                    match self.follow(world, commit, ROLLOUT) {
-                        Err(Stop::Refused(text))
+                    world.replace_host(host);
+                    match self.follow_advice(world, commit, ROLLOUT) {
+                        Err(CommandError::Refused(text))
                             if self.moves_majority
                                 && text.contains("accept the outage with `--anyway=outage`") =>
                         {
-                            self.follow(world, commit, &format!("{ROLLOUT} --anyway"))?;
+                            self.follow_advice(world, commit, &format!("{ROLLOUT} --anyway"))?;
                         }
                         result => result?,
                     }
@@ -164,8 +168,8 @@ impl Operator {
                 _ => world.power_on(host),
             }
         }
-        self.follow(world, commit, line)?;
-        same(&world.facts(), goal)?;
+        self.follow_advice(world, commit, line)?;
+        ensure_same_facts(&world.facts(), goal)?;
         match line == ROLLOUT {
             true => self.terminal.ensure_nothing_to_do(world, commit),
             false => Ok(()),
@@ -173,32 +177,34 @@ impl Operator {
     }
 
     /// Types a line, and what its refusals advise. It never takes `--anyway`.
-    pub(super) fn follow(
+    pub(super) fn follow_advice(
         &mut self,
         world: &mut SimulatedCluster,
         commit: &'static Commit,
         line: &str,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), CommandError> {
         let mut line = line.to_owned();
         for _ in 0..=MAX_COMMANDS {
             let refusal = match self.type_line(world, commit, &line) {
-                Err(Stop::Refused(text)) => text,
+                Err(CommandError::Refused(text)) => text,
                 // It has asked for a restore and another rollout.
                 Ok(())
                     if world.hosts.values().any(|host| host.guard.is_some())
                         && line.contains(" --start-empty") =>
                 {
-                    return self.follow(world, commit, &line.replace(" --start-empty", ""));
+                    return self.follow_advice(world, commit, &line.replace(" --start-empty", ""));
                 }
                 result => return result,
             };
             match advice(&refusal, world, commit) {
                 Some(flag) if flag.starts_with("--") => line = format!("{line} {flag}"),
                 Some(command) => self.type_line(world, commit, command)?,
-                None => return Err(Stop::Refused(refusal)),
+                None => return Err(CommandError::Refused(refusal)),
             }
         }
-        Err(Stop::Fault("the advice leads in a circle".to_owned()))
+        Err(CommandError::Fault(
+            "the advice leads in a circle".to_owned(),
+        ))
     }
 
     fn type_line(
@@ -206,8 +212,8 @@ impl Operator {
         world: &mut SimulatedCluster,
         commit: &'static Commit,
         line: &str,
-    ) -> Result<(), Stop> {
-        self.typed.push(format!("`{line}`"));
+    ) -> Result<(), CommandError> {
+        self.typed_lines.push(format!("`{line}`"));
         self.terminal.run(world, commit, line)
     }
 }
@@ -215,7 +221,7 @@ impl Operator {
 /// The first command or flag of a refusal that would change the cluster.
 fn advice<'t>(refusal: &'t str, world: &SimulatedCluster, commit: &Commit) -> Option<&'t str> {
     let may_return = world
-        .dead
+        .powered_off_hosts
         .keys()
         .any(|host| commit.hosts.contains_key(host));
     // Advice to start empty is wrong while any host has the data.

@@ -2,10 +2,10 @@
 
 use lurus_spec::prelude::*;
 
-use super::commands::{Stop, Terminal};
+use super::commands::{CommandError, Terminal};
 use super::commit::{Settings, TEMPLATE};
 use super::explore::ROLLOUT;
-use super::regressions::{converges, interrupted};
+use super::regressions::{converges, first_interrupted_state};
 use super::simulated_cluster::SimulatedCluster;
 
 #[track_caller]
@@ -13,7 +13,7 @@ fn refuses(world: &mut SimulatedCluster, goal: Settings, flags: &str, advice: &s
     let result = Terminal::new().run(world, goal.commit(), &format!("{ROLLOUT}{flags}"));
     let is_expected = |line: &str| line.contains("pg would start empty") && line.contains(advice);
     assert!(
-        matches!(&result, Err(Stop::Refused(why)) if why.lines().any(is_expected)),
+        matches!(&result, Err(CommandError::Refused(why)) if why.lines().any(is_expected)),
         "{result:?}"
     );
 }
@@ -32,7 +32,7 @@ fn site(numbers: &[u8]) -> (Cluster, Vec<HostRef>) {
 }
 
 /// A cache on the first host, and the database on the others, if there are any.
-fn separate(numbers: &[u8]) -> Cluster {
+fn separate_hosts(numbers: &[u8]) -> Cluster {
     let (mut cluster, mut hosts) = site(numbers);
     let stores = hosts.split_off(1);
     cluster.add(Redis::new("cache").on(hosts));
@@ -45,7 +45,7 @@ fn separate(numbers: &[u8]) -> Cluster {
 
 #[test]
 fn the_only_server_fails_while_it_grows() {
-    let mut world = interrupted(TEMPLATE.on(&[1]), TEMPLATE, |world| {
+    let mut world = first_interrupted_state(TEMPLATE.with_hosts(&[1]), TEMPLATE, |world| {
         let host = world.hosts.get("node-3");
         host.is_some_and(|host| !host.containers.is_empty())
     });
@@ -59,7 +59,7 @@ fn the_only_server_fails_while_it_grows() {
     world.power_on("node-1");
     converges(world.clone(), TEMPLATE);
 
-    world.replace("node-1");
+    world.replace_host("node-1");
     refuses(&mut world, TEMPLATE, "", "`cargo xtask restore shop pg`");
     starts_empty(world, TEMPLATE, "");
 }
@@ -86,12 +86,12 @@ fn with_application(numbers: &[u8]) -> Cluster {
 
 #[test]
 fn no_service_runs_between_an_empty_start_and_its_restore() {
-    let two = Settings::of(with_application).on(&[1, 2]);
+    let two = Settings::of(with_application).with_hosts(&[1, 2]);
     let mut lost = SimulatedCluster::deployed(two.commit());
-    lost.replace("node-2");
+    lost.replace_host("node-2");
     let start = format!("{ROLLOUT} --start-empty");
     let cuts = Terminal::new()
-        .cuts(&lost, two.commit(), &start)
+        .interruption_states(&lost, two.commit(), &start)
         .into_iter();
     for mut world in cuts.map(|(_, world)| world).chain([lost]) {
         let is_safe = |world: &SimulatedCluster| {
@@ -105,7 +105,7 @@ fn no_service_runs_between_an_empty_start_and_its_restore() {
             let result = terminal.run(&mut world.clone(), two.commit(), line);
             let advice = "run `cargo xtask restore shop pg`";
             assert!(
-                matches!(&result, Err(Stop::Refused(why)) if why.contains(advice)),
+                matches!(&result, Err(CommandError::Refused(why)) if why.contains(advice)),
                 "{line}: {result:?}"
             );
         }
@@ -115,19 +115,19 @@ fn no_service_runs_between_an_empty_start_and_its_restore() {
 
 #[test]
 fn the_host_of_the_database_is_reinstalled() {
-    let two = Settings::of(separate).on(&[1, 2]);
+    let two = Settings::of(separate_hosts).with_hosts(&[1, 2]);
     let mut world = SimulatedCluster::deployed(two.commit());
-    world.replace("node-2");
+    world.replace_host("node-2");
     refuses(&mut world, two, "", "it has no backups");
     starts_empty(world, two, "");
 }
 
 #[test]
 fn the_host_of_the_database_is_replaced_at_another_address() {
-    let [old, new] = [&[1, 2], &[1, 3]].map(|hosts| Settings::of(separate).on(hosts));
+    let [old, new] = [&[1, 2], &[1, 3]].map(|hosts| Settings::of(separate_hosts).with_hosts(hosts));
     let mut world = SimulatedCluster::deployed(old.commit());
     // Its disk is gone, and with it etcd's member list.
-    world.replace("node-2");
+    world.replace_host("node-2");
     world.power_off("node-2");
     refuses(&mut world, new, " --without node-2", "`--start-empty`");
     starts_empty(world, new, " --without node-2");
@@ -135,10 +135,10 @@ fn the_host_of_the_database_is_replaced_at_another_address() {
 
 #[test]
 fn the_last_copy_is_on_a_host_that_is_down() {
-    let four = Settings::of(separate).on(&[1, 2, 3, 4]);
+    let four = Settings::of(separate_hosts).with_hosts(&[1, 2, 3, 4]);
     let mut world = SimulatedCluster::deployed(four.commit());
-    world.replace("node-2");
-    world.replace("node-3");
+    world.replace_host("node-2");
+    world.replace_host("node-3");
     world.power_off("node-4");
     let flags = " --without node-4 --start-empty";
     refuses(&mut world, four, flags, "bring node-4 back");
@@ -146,9 +146,12 @@ fn the_last_copy_is_on_a_host_that_is_down() {
 
 #[test]
 fn a_new_database_starts_empty_wherever_its_rollout_was_interrupted() {
-    let one = Settings::of(separate).on(&[1]);
-    let (world, two) = (SimulatedCluster::deployed(one.commit()), one.on(&[1, 2]));
-    for (_, world) in Terminal::new().cuts(&world, two.commit(), ROLLOUT) {
+    let one = Settings::of(separate_hosts).with_hosts(&[1]);
+    let (world, two) = (
+        SimulatedCluster::deployed(one.commit()),
+        one.with_hosts(&[1, 2]),
+    );
+    for (_, world) in Terminal::new().interruption_states(&world, two.commit(), ROLLOUT) {
         converges(world, two);
     }
 }

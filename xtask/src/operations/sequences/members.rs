@@ -9,8 +9,8 @@ use lurus_spec::model::{Host, ImagePin, Inventory};
 use lurus_spec::prelude::{Citus, Cluster, Consul, Etcd, HostRef, NetworkRef, Redis};
 
 use self::own_store::OwnStore;
-use super::commands::{Stop, Terminal};
-use super::commit::{LIGHT, Settings, TEMPLATE, address};
+use super::commands::{CommandError, Terminal};
+use super::commit::{LIGHT_TEMPLATE, Settings, TEMPLATE, address};
 use super::simulated_cluster::SimulatedCluster;
 use super::{ROLLOUT, edit};
 use crate::backend::answer::Answer;
@@ -47,7 +47,8 @@ fn dangers_of(from: Settings, to: Settings) -> Vec<Danger> {
             file.executable,
         )
     });
-    let comparison = Baseline::committed(Vec::from_iter(files)).compared(&new.tree(), &new.scope);
+    let comparison =
+        Baseline::from_commit(Vec::from_iter(files)).compare_with_diffs(&new.tree(), &new.scope);
     dangers(
         new,
         &new.tree(),
@@ -57,7 +58,7 @@ fn dangers_of(from: Settings, to: Settings) -> Vec<Danger> {
     )
 }
 
-fn one_edit(from: Settings, to: Settings) {
+fn single_edit(from: Settings, to: Settings) {
     let dangers = dangers_of(from, to);
     assert!(dangers.is_empty(), "{dangers:#?}");
     edit(from, to);
@@ -81,17 +82,17 @@ pub(super) fn assert_in_order(steps: &[String], expected: &[&str]) {
 
 #[test]
 fn two_hosts_of_the_template_move() {
-    one_edit(TEMPLATE, TEMPLATE.on(&[4, 5, 3]));
+    single_edit(TEMPLATE, TEMPLATE.with_hosts(&[4, 5, 3]));
 }
 
 #[test]
 fn redis_and_nats_get_hosts_of_their_own() {
-    one_edit(LIGHT, LIGHT.with_store_hosts());
+    single_edit(LIGHT_TEMPLATE, LIGHT_TEMPLATE.with_store_hosts());
 }
 
 #[test]
 fn a_host_gives_up_the_virtual_ip_before_its_peers_forget_it() {
-    let steps = steps(LIGHT, LIGHT.on(&[4, 2, 3]));
+    let steps = steps(LIGHT_TEMPLATE, LIGHT_TEMPLATE.with_hosts(&[4, 2, 3]));
     let order = ["set-up/node-4", "vacate/node-1", "set-up/node-2"];
     let places = order.map(|id| steps.iter().position(|step| step == id).unwrap());
     assert!(places.is_sorted(), "{steps:#?}");
@@ -99,11 +100,11 @@ fn a_host_gives_up_the_virtual_ip_before_its_peers_forget_it() {
 
 #[test]
 fn a_server_of_nats_stops_as_soon_as_it_has_left() {
-    let steps = steps(LIGHT.on(&[1, 2, 3, 4, 5]), LIGHT);
+    let steps = steps(LIGHT_TEMPLATE.with_hosts(&[1, 2, 3, 4, 5]), LIGHT_TEMPLATE);
     for server in ["nats-5", "nats-4"] {
-        let left = format!("leave/{server}");
-        let place = steps.iter().position(|step| step.starts_with(&left));
-        let next = &steps[place.unwrap() + 1];
+        let leave_step = format!("leave/{server}");
+        let position = steps.iter().position(|step| step.starts_with(&leave_step));
+        let next = &steps[position.unwrap() + 1];
         let stops = next.starts_with("remove/") && next.contains(server);
         assert!(stops, "{steps:#?}");
     }
@@ -124,7 +125,7 @@ fn members_of_sentinel_and_citus_move() {
         );
         cluster
     });
-    one_edit(stores, stores.on(&[1, 4, 3]));
+    single_edit(stores, stores.with_hosts(&[1, 4, 3]));
 }
 
 /// Three servers, and agents on the other hosts.
@@ -138,7 +139,7 @@ pub(super) fn consul(numbers: &[u8]) -> Cluster {
 #[test]
 fn consul_servers_leave_their_ports_to_agents() {
     let consul = Settings::of(consul);
-    one_edit(consul, consul.on(&[4, 5, 6, 1, 2, 3]));
+    single_edit(consul, consul.with_hosts(&[4, 5, 6, 1, 2, 3]));
 }
 
 fn custom_store(numbers: &[u8], copies: u32) -> Cluster {
@@ -150,7 +151,7 @@ fn custom_store(numbers: &[u8], copies: u32) -> Cluster {
 #[test]
 fn the_next_member_of_a_users_store_stops_once_the_last_has_caught_up() {
     let store = Settings::of(|numbers| custom_store(numbers, 2));
-    one_edit(store, store.on(&[4, 5, 3]));
+    single_edit(store, store.with_hosts(&[4, 5, 3]));
     let expected = [
         "caught-up/store-2",
         "hand-over/store-1",
@@ -164,15 +165,15 @@ fn the_next_member_of_a_users_store_stops_once_the_last_has_caught_up() {
         "remove/store-2",
         "caught-up/store-2",
     ];
-    assert_in_order(&steps(store, store.on(&[4, 5, 3])), &expected);
+    assert_in_order(&steps(store, store.with_hosts(&[4, 5, 3])), &expected);
 }
 
 #[test]
 fn a_users_store_grows_and_shrinks() {
     let three = Settings::of(|numbers| custom_store(numbers, 2));
-    let four = three.on(&[1, 2, 3, 4]);
-    one_edit(three, four);
-    one_edit(four, three);
+    let four = three.with_hosts(&[1, 2, 3, 4]);
+    single_edit(three, four);
+    single_edit(four, three);
     assert_in_order(
         &steps(three, four),
         &["enlist/store-4", "caught-up/store-4"],
@@ -188,7 +189,7 @@ fn a_users_store_grows_and_shrinks() {
 #[test]
 fn the_only_copy_does_not_move() {
     let store = Settings::of(|numbers| custom_store(numbers, 1));
-    let moved = store.on(&[4, 2, 3]);
+    let moved = store.with_hosts(&[4, 2, 3]);
     assert!(!dangers_of(store, moved).is_empty());
     let [old, new] = [store, moved].map(|one| &one.commit().description.compiled[0]);
     let notes = crate::changes::relocated::cautions(new, &old.record);
@@ -202,17 +203,17 @@ fn the_only_copy_does_not_move() {
         ROLLOUT,
     );
     assert!(
-        matches!(&result, Err(Stop::Refused(why)) if why.contains(own_store::ONLY_COPY)),
+        matches!(&result, Err(CommandError::Refused(why)) if why.contains(own_store::ONLY_COPY)),
         "{result:?}"
     );
 }
 
 #[test]
 fn no_member_starts_empty_beside_a_survivor_without_a_quorum() {
-    let commit = LIGHT.commit();
+    let commit = LIGHT_TEMPLATE.commit();
     let mut world = SimulatedCluster::deployed(commit);
-    world.replace("node-1");
-    world.replace("node-2");
+    world.replace_host("node-1");
+    world.replace_host("node-2");
     let mut observed = world.observe(commit, &[]);
     for (answer, command) in [
         (Answer::No, "run shop quorum-recovery nats-3"),
@@ -220,7 +221,7 @@ fn no_member_starts_empty_beside_a_survivor_without_a_quorum() {
     ] {
         observed.quorums.insert("nats".parse().unwrap(), answer);
         let refusals =
-            crate::safety::members::without_quorum(commit.plan(), &observed, &Default::default())
+            crate::safety::members::quorum_refusals(commit.plan(), &observed, &Default::default())
                 .concat();
         let advice = format!("`cargo xtask {command} --on hosts`");
         assert!(refusals.contains(&advice), "{refusals}");
@@ -279,7 +280,7 @@ fn minimal_becomes_recommended() {
         SimulatedCluster::deployed(minimal.commit()),
         recommended.commit(),
     );
-    world.describe(recommended);
+    world.apply_description(recommended);
     let (_, mut outages) = Terminal::new().run_to_end(&mut world, recommended, ROLLOUT);
     let (found, goal) = (
         world.facts(),

@@ -22,17 +22,17 @@ impl SimulatedCluster {
             ..Observed::default()
         };
         for host in commit.hosts.keys().filter(|host| !without.contains(host)) {
-            match self.ask(host) {
+            match self.answer_queries(host) {
                 Ok(facts) => drop(observed.hosts.insert(host.clone(), facts)),
                 Err(why) => drop(observed.unreachable.insert(host.clone(), why)),
             }
         }
         let (plan, record) = (commit.plan(), &commit.description.compiled[0].record);
-        let named = self.named_by_operator(&observed);
+        let named = self.from_host_settings(&observed);
         let settings = observed.settings().into_iter().chain(&named);
         observed.former_hosts = former_hosts::find(plan, record, &observed.hosts, settings);
         for host in &mut observed.former_hosts {
-            host.facts = self.ask(host.name());
+            host.facts = self.answer_queries(host.name());
         }
         for (name, group) in &self.cluster {
             let primaries = group.primaries.iter();
@@ -41,24 +41,27 @@ impl SimulatedCluster {
                 .extend(primaries.map(|one| (one.member.clone(), Answer::Yes)));
             if group.has_quorum() {
                 let list = group.voters.iter().map(|one| listed(self, one)).collect();
-                observed.lists.insert(name.parse().unwrap(), list);
+                observed.member_lists.insert(name.parse().unwrap(), list);
             }
         }
         observed
     }
 
     /// The settings of the host after `--from`, which the manual asks for when all described hosts are empty.
-    fn named_by_operator(&self, observed: &Observed) -> BTreeSet<String> {
+    fn from_host_settings(&self, observed: &Observed) -> BTreeSet<String> {
         if !observed.settings().is_empty() {
             return BTreeSet::new();
         }
-        let answers = self.hosts.keys().filter_map(|host| self.ask(host).ok());
+        let answers = self
+            .hosts
+            .keys()
+            .filter_map(|host| self.answer_queries(host).ok());
         let mut all = answers.map(|facts| facts.settings);
         all.find(|item| !item.is_empty()).unwrap_or_default()
     }
 
-    fn ask(&self, name: &str) -> Result<HostFacts, String> {
-        if self.dead.contains_key(name) {
+    fn answer_queries(&self, name: &str) -> Result<HostFacts, String> {
+        if self.powered_off_hosts.contains_key(name) {
             return Err("timed out".to_owned());
         }
         let empty = Host::default();
@@ -71,22 +74,22 @@ impl SimulatedCluster {
                 .get(name)
                 .map_or_else(|| vec![address(name)], Vec::clone),
             marks: host.marks.iter().map(ToString::to_string).collect(),
-            renewed: host.renewed.clone(),
+            recreated_members: host.renewed.clone(),
             interrupted_settings: host.former_settings.clone(),
             volumes: host.volumes.clone(),
             booted_since_mark: host.booted_since_mark,
             ..HostFacts::default()
         };
-        if let Some(purpose) = host.out {
+        if let Some(purpose) = host.out_of_service {
             facts.marks.insert("maintenance".to_owned());
             facts
-                .notes
-                .insert("maintenance".to_owned(), purpose.word().to_owned());
+                .mark_texts
+                .insert("maintenance".to_owned(), purpose.as_str().to_owned());
         }
         let guard = host.guard.clone();
         facts
-            .notes
-            .extend(guard.map(|line| (crate::observe::journal::ABANDONED.to_owned(), line)));
+            .mark_texts
+            .extend(guard.map(|line| (crate::observe::journal::ABANDONED_FILE.to_owned(), line)));
         if !host.former_settings.is_empty() {
             facts.marks.insert("former-settings".to_owned());
         }
@@ -113,7 +116,7 @@ impl SimulatedCluster {
         let (service, digest) = (&folder.compose.services[name], &folder.digests[name]);
         let (image, files) = (service.image(), service.files_digest().unwrap_or_default());
         let line = format!("1\t{name}\t{state}\t{image}\t{digest}\t{files}");
-        facts.containers.extend(ObservedContainer::read(&line));
+        facts.containers.extend(ObservedContainer::parse(&line));
         let [encryption, auth] = ["lurus.encryption", "lurus.client-auth"]
             .map(|label| service.0["labels"][label].as_str().unwrap_or_default());
         facts.encryption += &format!("{name} {encryption} {auth}\n");
@@ -132,12 +135,12 @@ fn add_files(facts: &mut HostFacts, name: &str, host: &Host) {
     let before = folder(host.before).unwrap_or(home);
     facts.project = "lurus-shop".to_owned();
     facts.settings = [home, before].map(|one| one.files[NAME].clone()).into();
-    (facts.runs, facts.before) = (before.files.clone(), before.compose.clone());
-    (facts.described, facts.digests) = (home.compose.clone(), home.digests.clone());
+    (facts.running_files, facts.running_services) = (before.files.clone(), before.compose.clone());
+    (facts.described_services, facts.digests) = (home.compose.clone(), home.digests.clone());
     facts.is_unfinished = host.before.is_some();
     if facts.is_unfinished {
         let attempts = [home].into_iter().chain(folder(host.attempted));
-        facts.attempts = attempts.map(|one| one.files.clone()).collect();
+        facts.attempted_files = attempts.map(|one| one.files.clone()).collect();
     }
 }
 
@@ -147,6 +150,6 @@ fn listed(world: &SimulatedCluster, voter: &Instance) -> ListedMember {
         id: voter.host.clone(),
         name: voter.member.clone(),
         addresses: world.addresses[&voter.host].clone(),
-        votes: true,
+        is_voter: true,
     }
 }

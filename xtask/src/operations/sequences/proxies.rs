@@ -2,11 +2,11 @@
 
 use lurus_spec::prelude::{Cluster, HaProxy, HostRef, Patroni};
 
-use super::commands::{Stop, Terminal};
+use super::commands::{CommandError, Terminal};
 use super::commit::{Commit, Settings, TEMPLATE};
 use super::explore::ROLLOUT;
 use super::members::assert_in_order;
-use super::regressions::interrupted;
+use super::regressions::first_interrupted_state;
 use super::simulated_cluster::SimulatedCluster;
 use crate::fixture::template::cluster_on_hosts;
 use crate::step::{Action, EffectKind, Instance};
@@ -15,11 +15,11 @@ impl SimulatedCluster {
     pub(super) fn reload(&mut self, commit: &Commit, component: &str) {
         for (workload, member) in commit.plan().members() {
             if workload.component.as_str() == component
-                && !self.dead.contains_key(member.host.as_str())
+                && !self.powered_off_hosts.contains_key(member.host.as_str())
                 && let Some(host) = self.hosts.get_mut(member.host.as_str())
                 && let Some(files) = host.home
             {
-                host.loaded.insert(member.name.to_string(), files);
+                host.loaded_configs.insert(member.name.to_string(), files);
             }
         }
     }
@@ -31,7 +31,10 @@ impl SimulatedCluster {
         };
         let mut effects = action.effects();
         effects.retain(|one| matches!(one.kind, EffectKind::SwitchOver | EffectKind::Stop));
-        let Some(old) = effects.iter().find(|one| pg.primaries.contains(&one.to)) else {
+        let Some(old) = effects
+            .iter()
+            .find(|one| pg.primaries.contains(&one.instance))
+        else {
             return Ok(());
         };
         // One that leaves gets no new files, so the manual asks to move hosts with applications in separate rollouts.
@@ -43,9 +46,9 @@ impl SimulatedCluster {
                 .any(|(_, own)| Instance::of(own) == *one)
         });
         for proxy in &staying {
-            let loaded = self.hosts[&proxy.host].loaded[&proxy.member].plan();
+            let loaded = self.hosts[&proxy.host].loaded_configs[&proxy.member].plan();
             let known = Vec::from_iter(loaded.members().map(|(_, one)| Instance::of(one)));
-            let mut others = pg.running.iter().filter(|one| **one != old.to);
+            let mut others = pg.running.iter().filter(|one| **one != old.instance);
             if let Some(member) = others.find(|one| !known.contains(one)) {
                 return Err(format!(
                     "{member} may take over, which {proxy} does not know"
@@ -89,14 +92,14 @@ fn runs_a_fourth_member(world: &SimulatedCluster) -> bool {
 }
 
 fn has_forgotten_a_member(world: &SimulatedCluster) -> bool {
-    world.hosts["node-1"].loaded["haproxy-1"] == TEMPLATE.commit()
+    world.hosts["node-1"].loaded_configs["haproxy-1"] == TEMPLATE.commit()
 }
 
 #[test]
 fn a_shrinking_is_reverted_after_the_proxies_have_reloaded() {
-    let large = TEMPLATE.on(&[1, 2, 3, 4, 5]);
-    let mut world = interrupted(large, TEMPLATE, has_forgotten_a_member);
-    let cuts = Terminal::new().cuts(&world, large.commit(), ROLLOUT);
+    let large = TEMPLATE.with_hosts(&[1, 2, 3, 4, 5]);
+    let mut world = first_interrupted_state(large, TEMPLATE, has_forgotten_a_member);
+    let cuts = Terminal::new().interruption_states(&world, large.commit(), ROLLOUT);
     let order = ["reload/haproxy", "restart/pg-4, pg-exporter-4"];
     assert_in_order(&steps(&mut world, large), &order);
 
@@ -114,7 +117,8 @@ fn a_shrinking_is_reverted_after_the_proxies_have_reloaded() {
 #[test]
 fn a_reverted_growth_switches_over_before_the_proxies_forget_a_member() {
     let three = Settings::of(with_members_on);
-    let mut world = interrupted(three, three.on(&[1, 2, 3, 4]), runs_a_fourth_member);
+    let mut world =
+        first_interrupted_state(three, three.with_hosts(&[1, 2, 3, 4]), runs_a_fourth_member);
     assert_in_order(
         &steps(&mut world, three),
         &["switch-from-leaving/pg", "reload/haproxy"],
@@ -123,11 +127,12 @@ fn a_reverted_growth_switches_over_before_the_proxies_forget_a_member() {
 
 #[test]
 fn a_replica_stops_first_on_a_host_that_serves_to_the_end() {
-    let mut world = interrupted(TEMPLATE, TEMPLATE.on(&[1, 2, 3, 4, 5]), |world| {
-        world.cluster["haproxy"]
-            .running
-            .contains(&Instance::new("haproxy-4", "node-4"))
-    });
+    let mut world =
+        first_interrupted_state(TEMPLATE, TEMPLATE.with_hosts(&[1, 2, 3, 4, 5]), |world| {
+            world.cluster["haproxy"]
+                .running
+                .contains(&Instance::new("haproxy-4", "node-4"))
+        });
     let steps = steps(&mut world, TEMPLATE);
     assert_in_order(&steps, &["switch-over/pg-4", "reload/haproxy"]);
     assert!(!steps.contains(&"vacate/node-4".to_owned()), "{steps:#?}");
@@ -137,11 +142,15 @@ fn a_replica_stops_first_on_a_host_that_serves_to_the_end() {
 fn the_member_that_remains_alone_has_to_be_the_primary() {
     let of_its_own = Settings::of(with_members_on);
     for three in [TEMPLATE, of_its_own] {
-        let (mut world, one) = (SimulatedCluster::deployed(three.commit()), three.on(&[1]));
+        let (mut world, one) = (
+            SimulatedCluster::deployed(three.commit()),
+            three.with_hosts(&[1]),
+        );
         let mut terminal = Terminal::new();
         let away = "switchover shop pg --to pg-2";
         terminal.run(&mut world, three.commit(), away).unwrap();
-        let Err(Stop::Refused(text)) = terminal.run(&mut world, one.commit(), ROLLOUT) else {
+        let Err(CommandError::Refused(text)) = terminal.run(&mut world, one.commit(), ROLLOUT)
+        else {
             panic!("the primary has left without a switchover");
         };
         let back = "switchover shop pg --to pg-1";
@@ -149,13 +158,13 @@ fn the_member_that_remains_alone_has_to_be_the_primary() {
         terminal.run(&mut world, three.commit(), back).unwrap();
 
         let steps = steps(&mut world, one);
-        let place = |start, part| {
+        let position = |start, part| {
             let mut all = steps.iter();
             all.position(|id| id.starts_with(start) && id.contains(part))
                 .expect(part)
         };
-        let last = place("remove/", "pg-2").max(place("remove/", "pg-3"));
-        assert!(last < place("reload/", "haproxy"), "{steps:#?}");
+        let last = position("remove/", "pg-2").max(position("remove/", "pg-3"));
+        assert!(last < position("reload/", "haproxy"), "{steps:#?}");
     }
 }
 
@@ -172,7 +181,7 @@ fn a_proxy_that_restarts_learns_of_a_new_member_before_it_starts() {
         cluster
     });
     let mut world = SimulatedCluster::deployed(three.commit());
-    let steps = steps(&mut world, three.on(&[1, 2, 3, 4]));
+    let steps = steps(&mut world, three.with_hosts(&[1, 2, 3, 4]));
     assert_in_order(&steps, &["reload/haproxy", "restart/pg-4, pg-exporter-4"]);
     assert!(steps.iter().any(|id| id.starts_with("restart/haproxy")));
 }

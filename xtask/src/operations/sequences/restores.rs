@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 
 use lurus_spec::plan::automation::{AutomatedStep, Automation, Effect, MemberSelector, Values};
 
-use super::commands::Stop;
+use super::commands::CommandError;
 use super::commit::{Commit, Settings};
-use super::explore::{Operator, ROLLOUT, same, sample};
+use super::explore::{Operator, ROLLOUT, ensure_same_facts, sample};
 use super::simulated_cluster::SimulatedCluster;
 use crate::observe::journal::{Journal, Journals};
 use crate::planner::procedure::{Procedure, StepObservation};
@@ -47,7 +47,7 @@ pub(super) fn explore(settings: Settings) {
     for (restore, cut) in &cuts {
         let mut state = cut.clone();
         restore.run(&mut state, &[]).unwrap();
-        same(&state.cluster.facts(), &deployed.facts()).unwrap();
+        ensure_same_facts(&state.cluster.facts(), &deployed.facts()).unwrap();
         for host in commit.hosts.keys() {
             for is_lost in [false, true] {
                 let case = Case {
@@ -89,20 +89,22 @@ struct Case<'a> {
 
 impl Case<'_> {
     /// Follows what the refusal prints. Without an operator, it returns `false` where a rollout is due.
-    fn converge(&self, mut operator: Option<&mut Operator>) -> Result<bool, Stop> {
+    fn converge(&self, mut operator: Option<&mut Operator>) -> Result<bool, CommandError> {
         let (restore, host, state) = (self.restore, self.host, &mut self.cut.clone());
         let mut roll_out = |world: &mut SimulatedCluster| match &mut operator {
             Some(operator) => operator
-                .follow(world, restore.commit, ROLLOUT)
+                .follow_advice(world, restore.commit, ROLLOUT)
                 .map(|()| true),
             None => Ok(false),
         };
         state.cluster.power_off(host);
         let advice = match restore.run(state, &[]) {
-            Err(Stop::Refused(text)) if text.contains(&format!("`--without {host}`")) => restore
-                .run(state, std::slice::from_ref(host))
-                .map(|_| None)?,
-            Err(Stop::Refused(text)) if text.contains("bring the host back") => Some(text),
+            Err(CommandError::Refused(text)) if text.contains(&format!("`--without {host}`")) => {
+                restore
+                    .run(state, std::slice::from_ref(host))
+                    .map(|_| None)?
+            }
+            Err(CommandError::Refused(text)) if text.contains("bring the host back") => Some(text),
             result => result.map(|_| None)?,
         };
         let advises = |words: &str| advice.as_ref().is_some_and(|text| text.contains(words));
@@ -115,9 +117,9 @@ impl Case<'_> {
                 (journals.unfinished, state.unfinished) = (None, None);
             }
             if let Some(hold) = journals.unfinished.or(journals.abandoned.pop()) {
-                return Err(Stop::Refused(hold.summary()));
+                return Err(CommandError::Refused(hold.summary()));
             }
-            state.cluster.replace(host);
+            state.cluster.replace_host(host);
             if advises("on empty hosts") {
                 *state = restore.first_state(self.deployed);
             } else if !roll_out(&mut state.cluster)? {
@@ -133,10 +135,10 @@ impl Case<'_> {
         if state.cluster.facts() != goal && !roll_out(&mut state.cluster)? {
             return Ok(false);
         }
-        same(&state.cluster.facts(), &goal).map(|()| true)
+        ensure_same_facts(&state.cluster.facts(), &goal).map(|()| true)
     }
 
-    fn fault(&self, stop: Stop) -> String {
+    fn fault(&self, stop: CommandError) -> String {
         let usage = self.restore.automation.usage("shop").unwrap();
         let done = self.cut.unfinished.as_ref().map(|journal| journal.done);
         let (host, is_lost) = (self.host, self.is_lost);
@@ -153,7 +155,7 @@ impl Restore {
                 .cluster
                 .values_mut()
                 .for_each(|group| group.running.clear());
-            cluster.settle();
+            cluster.elect_primaries();
         }
         State {
             cluster,
@@ -162,7 +164,7 @@ impl Restore {
     }
 
     fn journals(self, state: &State) -> Journals {
-        let dead = &state.cluster.dead;
+        let dead = &state.cluster.powered_off_hosts;
         let up = self
             .commit
             .hosts
@@ -170,8 +172,8 @@ impl Restore {
             .filter(|host| !dead.contains_key(*host));
         Journals {
             hosts: up.clone().cloned().collect(),
-            deployed: up.cloned().collect(),
-            absent: dead
+            deployed_hosts: up.cloned().collect(),
+            absent_hosts: dead
                 .keys()
                 .map(|host| (host.clone(), "it is dead".to_owned()))
                 .collect(),
@@ -189,33 +191,34 @@ impl Restore {
             id: "restore".to_owned(),
             title: "the restore".to_owned(),
             command: "cargo xtask restore shop",
-            without: Some(without),
-            file: Some("dump".into()),
+            down_hosts: Some(without),
+            stream_file: Some("dump".into()),
         }
     }
 
     /// Returns the states in which a kill can leave it. The journal lags behind a step that has just ended.
-    fn run(self, state: &mut State, without: &[String]) -> Result<Vec<State>, Stop> {
+    fn run(self, state: &mut State, without: &[String]) -> Result<Vec<State>, CommandError> {
         let journals = self.journals(state);
         let procedure = self.procedure(&journals, without);
         let mut journal = procedure.start(Values::new(), String::new())?.journal;
         let running = running(&state.cluster);
         if procedure.sets_up_hosts() && journals.unfinished.is_none() && !running.is_empty() {
-            return Err(Stop::Refused("the hosts are not empty".to_owned()));
+            return Err(CommandError::Refused("the hosts are not empty".to_owned()));
         }
         let mut cuts = vec![state.clone()];
         for phase in procedure.outline(journal.done, &journal.values, &running)? {
             if phase.needs_lock {
-                journal.done = phase.checkpoint.done;
+                journal.done = phase.checkpoint.completed_steps;
                 state.unfinished = phase.checkpoint.is_recorded.then(|| journal.clone());
             }
             let Some(step) = phase.step else { continue };
             cuts.extend(state.unfinished.is_some().then(|| state.clone()));
             let before = state.cluster.cluster.clone();
             let outages = self.replay(&procedure, step, &journal.values, state);
-            let outages = outages.map_err(|why| Stop::Fault(format!("at {}, {why}", step.id)))?;
+            let outages =
+                outages.map_err(|why| CommandError::Fault(format!("at {}, {why}", step.id)))?;
             if !outages.is_subset(phase.plan.outages()) && !procedure.sets_up_hosts() {
-                return Err(Stop::Fault(format!("{outages:?} stop unannounced")));
+                return Err(CommandError::Fault(format!("{outages:?} stop unannounced")));
             }
             cuts.extend((state.cluster.cluster != before).then(|| state.clone()));
         }
@@ -231,18 +234,18 @@ impl Restore {
         state: &mut State,
     ) -> Result<BTreeSet<String>, String> {
         let world = &mut state.cluster;
-        let mut seen = StepObservation {
+        let mut observation = StepObservation {
             running: running(world),
             ..StepObservation::default()
         };
-        for (pick, group, named) in procedure.picks(step, values)? {
+        for (pick, group, named) in procedure.member_selectors(step, values)? {
             let primaries = || &world.cluster[group.name.as_str()].primaries;
             let found = match pick {
                 MemberSelector::Named => Some(named),
                 MemberSelector::Stopped => {
                     (!world.runs(group, &Instance::of(named))).then_some(named)
                 }
-                MemberSelector::At | MemberSelector::Running => {
+                MemberSelector::NamedOrStandIn | MemberSelector::Running => {
                     world.runs(group, &Instance::of(named)).then_some(named)
                 }
                 MemberSelector::Primary | MemberSelector::Any | MemberSelector::RecoveryServer => {
@@ -252,11 +255,11 @@ impl Restore {
                         .find(|one| primaries().contains(&Instance::of(one)))
                 }
             };
-            seen.picked.push((pick, named, found));
+            observation.selected_members.push((pick, named, found));
         }
         if step.id == "overwrite:pg" {
-            state.restored = seen
-                .picked
+            state.restored = observation
+                .selected_members
                 .first()
                 .map(|(_, member, _)| Instance::of(member));
         }
@@ -269,8 +272,8 @@ impl Restore {
         if step.id == "rebuild-replicas:pg" && !has_source() {
             return Err("the replicas are erased while the restored member is down".to_owned());
         }
-        let (stages, _) = procedure.stages(step, values, &seen)?;
-        for host in world.dead.keys() {
+        let (stages, _) = procedure.stages(step, values, &observation)?;
+        for host in world.powered_off_hosts.keys() {
             let mut lines = stages
                 .iter()
                 .flat_map(|stage| &stage.steps)
@@ -283,11 +286,11 @@ impl Restore {
         let mut outages = BTreeSet::new();
         if stages.iter().any(|stage| !stage.effects().is_empty()) {
             let plan = procedure
-                .check(procedure.cluster(&seen.running), stages)
+                .check(procedure.cluster(&observation.running), stages)
                 .unwrap();
             outages.clone_from(plan.outages());
             replay(&mut world.cluster, &[], plan.stages());
-            world.settle();
+            world.elect_primaries();
         } else if step.effect == Effect::Deploy {
             *world = SimulatedCluster::deployed(self.commit);
         }

@@ -10,13 +10,13 @@ use lurus_spec::targets::hosts::Hosts;
 
 use super::commit::Commit;
 use super::simulated_cluster::SimulatedCluster;
-use crate::planner::rotation::certificates::{Certificates, Phase, StoredState, Work};
+use crate::planner::rotation::certificates::{Certificates, Phase, RoundWork, StoredState};
 use crate::planner::rotation::passwords::Passwords;
 use crate::planner::rotation::{Change, Planner};
 use crate::safety::CheckedPlan;
 use crate::safety::Waivers;
 use crate::safety::rotation::Situation;
-use crate::secrets::declared::obstacle;
+use crate::secrets::declared::rotation_blocker;
 use crate::step::{Action, EffectKind, Stage};
 use crate::system::outcome::Failure;
 use crate::system::target::On;
@@ -28,16 +28,21 @@ struct State {
     changes: Vec<Change<'static>>,
     stored: StoredState,
     /// Each member with the secrets that its container has, and the phases whose files it has read.
-    has: BTreeSet<(String, String)>,
+    member_secrets: BTreeSet<(String, String)>,
 }
 
 impl State {
     /// All that the next run starts from.
     fn key(&self) -> String {
         let changes = self.changes.iter();
-        let changes = Vec::from_iter(
-            changes.map(|one| (&one.name, one.is_resumed, one.is_distributed, &one.finished)),
-        );
+        let changes = Vec::from_iter(changes.map(|one| {
+            (
+                &one.variable,
+                one.is_resumed,
+                one.is_distributed,
+                &one.finished_members,
+            )
+        }));
         let groups = self.cluster.cluster.values();
         let groups = Vec::from_iter(groups.map(|group| (&group.running, &group.primaries)));
         format!("{changes:?} {:?} {groups:?}", self.stored.progress)
@@ -50,16 +55,17 @@ struct Run {
     tls: Option<Phase>,
     state: State,
     /// The states of the undisturbed run, each with the title of the step before.
-    cuts: Option<Vec<(String, State)>>,
+    interruption_states: Option<Vec<(String, State)>>,
     /// The states between two secrets or phases from which a resumed run has gone on.
     visited: BTreeSet<String>,
     /// Whether the other hosts know that the dead one is behind.
-    is_noted: bool,
+    is_lag_recorded: bool,
 }
 
 pub(super) fn explore(commit: &'static Commit, tls: Option<Phase>) {
     let plan = commit.plan();
-    let rotates = |secret: &&Secret| secret.given.is_none() && obstacle(plan, secret).is_none();
+    let rotates =
+        |secret: &&Secret| secret.given.is_none() && rotation_blocker(plan, secret).is_none();
     let secrets = plan
         .secrets
         .iter()
@@ -71,18 +77,21 @@ pub(super) fn explore(commit: &'static Commit, tls: Option<Phase>) {
             .map(|secret| Change::new(plan, On::Hosts, secret))
             .collect(),
         stored: StoredState::default(),
-        has: BTreeSet::new(),
+        member_secrets: BTreeSet::new(),
     };
     let mut run = Run {
         commit,
         tls,
-        cuts: Some(vec![("the start".to_owned(), start.clone())]),
+        interruption_states: Some(vec![("the start".to_owned(), start.clone())]),
         state: start,
         visited: BTreeSet::new(),
-        is_noted: false,
+        is_lag_recorded: false,
     };
     run.command(&[], false).unwrap();
-    let (cuts, goal) = (run.cuts.take().unwrap(), run.state.has.clone());
+    let (cuts, goal) = (
+        run.interruption_states.take().unwrap(),
+        run.state.member_secrets.clone(),
+    );
     assert!(!goal.is_empty());
     run.visited.clear();
     let runs_all = std::env::var_os("PLAN_CASES").is_some();
@@ -114,7 +123,7 @@ impl Run {
     ) -> Result<(), Failure> {
         let (cut, mut without, mut anyway) = (self.state.clone(), Vec::new(), false);
         let ended = loop {
-            (self.state, self.is_noted) = (cut.clone(), false);
+            (self.state, self.is_lag_recorded) = (cut.clone(), false);
             match (self.command(&without, anyway), dead) {
                 (Err(Failure::Machine(why)), Some(host))
                     if without.is_empty() && why.contains(&format!("`--without {host}`")) =>
@@ -128,11 +137,11 @@ impl Run {
             }
         };
         for (what, name) in goal
-            .difference(&self.state.has)
+            .difference(&self.state.member_secrets)
             .filter(|(what, _)| ended.contains(what))
         {
             let (_, member) = self.commit.plan().member(&name.parse().unwrap()).unwrap();
-            if !self.is_noted || dead != Some(&member.host.to_string()) {
+            if !self.is_lag_recorded || dead != Some(&member.host.to_string()) {
                 return Err(Failure::Usage(format!("{name} lacks {what}")));
             }
         }
@@ -142,18 +151,18 @@ impl Run {
     /// Returns the secrets or phases that it has ended.
     fn command(&mut self, without: &[String], anyway: bool) -> Result<Vec<String>, Failure> {
         let plan = self.commit.plan();
-        let mut seen = Situation::of(
+        let mut situation = Situation::of(
             plan,
             On::Hosts,
             &self.state.cluster.observe(self.commit, without),
             without,
         );
-        seen.leaders = self.leaders();
+        situation.leaders = self.leaders();
         let ended = match self.tls {
-            None => self.passwords(seen.clone(), anyway),
-            Some(first) => self.certificates(seen.clone(), first, anyway),
+            None => self.passwords(situation.clone(), anyway),
+            Some(first) => self.certificates(situation.clone(), first, anyway),
         };
-        ended.map_err(|failure| seen.with_workaround(plan, failure))
+        ended.map_err(|failure| situation.with_workaround(plan, failure))
     }
 
     fn leaders(&self) -> BTreeSet<String> {
@@ -166,13 +175,13 @@ impl Run {
         primaries.map(|one| one.member.clone()).collect()
     }
 
-    fn passwords(&mut self, seen: Situation, anyway: bool) -> Result<Vec<String>, Failure> {
+    fn passwords(&mut self, situation: Situation, anyway: bool) -> Result<Vec<String>, Failure> {
         let plan = self.commit.plan();
-        let passwords = Passwords::new(plan, On::Hosts, &seen, self.state.changes.clone())?;
+        let passwords = Passwords::new(plan, On::Hosts, &situation, self.state.changes.clone())?;
         let mut planner = Planner::new(
             plan,
             On::Hosts,
-            seen,
+            situation,
             passwords.is_resumed(),
             Waivers::of(anyway),
         );
@@ -183,31 +192,34 @@ impl Run {
         let mut ended = Vec::new();
         for round in &passwords.rounds {
             planner.observed.leaders = self.leaders();
-            let (checked, names) = (passwords.plan(round, &mut planner)?, passwords.names(round));
-            let is_meant = |change: &&mut Change<'_>| names.contains(&change.name.as_str());
-            for change in self.state.changes.iter_mut().filter(is_meant) {
+            let (checked, names) = (
+                passwords.plan(round, &mut planner)?,
+                passwords.variable_names(round),
+            );
+            let is_selected = |change: &&mut Change<'_>| names.contains(&change.variable.as_str());
+            for change in self.state.changes.iter_mut().filter(is_selected) {
                 change.is_distributed |= round.needs_copies();
             }
             self.replay(&checked, &names, |state, stage| {
-                for change in state.changes.iter_mut().filter(is_meant) {
+                for change in state.changes.iter_mut().filter(is_selected) {
                     if round.finishes_members() {
                         change
-                            .finished
+                            .finished_members
                             .extend(stage.restarts.iter().map(ToString::to_string));
                     }
                 }
             })?;
             ended.extend(
                 round
-                    .completed
+                    .completed_changes
                     .iter()
-                    .map(|place| passwords.changes[*place].name.clone()),
+                    .map(|place| passwords.changes[*place].variable.clone()),
             );
             self.state
                 .changes
-                .retain(|change| !ended.contains(&change.name));
+                .retain(|change| !ended.contains(&change.variable));
             if planner.is_resumed
-                && !round.completed.is_empty()
+                && !round.completed_changes.is_empty()
                 && !self.visited.insert(self.state.key())
             {
                 break;
@@ -218,15 +230,17 @@ impl Run {
 
     fn certificates(
         &mut self,
-        seen: Situation,
+        situation: Situation,
         first: Phase,
         anyway: bool,
     ) -> Result<Vec<String>, Failure> {
         let (plan, stored) = (self.commit.plan(), self.state.stored.clone());
         let holders = holders(&Hosts, plan);
-        let certificates = Certificates::new(plan, On::Hosts, &holders, &seen, first, stored)?;
-        let (mut planner, mut ended) =
-            (certificates.planner(seen, Waivers::of(anyway)), Vec::new());
+        let certificates = Certificates::new(plan, On::Hosts, &holders, &situation, first, stored)?;
+        let (mut planner, mut ended) = (
+            certificates.planner(situation, Waivers::of(anyway)),
+            Vec::new(),
+        );
         for rounds in certificates
             .rounds
             .chunk_by(|one, next| one.phase == next.phase)
@@ -234,7 +248,7 @@ impl Run {
             let phase = rounds[0].phase;
             for round in rounds {
                 let progress = &mut self.state.stored.progress;
-                if matches!(round.work, Work::Send) {
+                if matches!(round.work, RoundWork::Send) {
                     progress.take_if(|(begun, _)| *begun != phase);
                     progress.get_or_insert((phase, BTreeSet::new()));
                 }
@@ -242,7 +256,7 @@ impl Run {
                 let checked = certificates.plan(round, &mut planner)?;
                 self.replay(&checked, &[phase.title()], |state, stage| {
                     if let Some((_, done)) = &mut state.stored.progress {
-                        done.extend(round.finished_by(stage));
+                        done.extend(round.members_finished_by(stage));
                     }
                 })?;
             }
@@ -269,7 +283,7 @@ impl Run {
                 if self
                     .state
                     .cluster
-                    .dead
+                    .powered_off_hosts
                     .keys()
                     .any(|host| has_line(&format!("ssh {host} ")))
                 {
@@ -282,8 +296,8 @@ impl Run {
                             .any(|one| checked.outages().contains(&one.group)) => {}
                     result => result.map_err(|why| fault(&why))?,
                 }
-                self.is_noted |= matches!(step.action, Action::NoteMissed(_));
-                let mut readers = Vec::from_iter(effects.iter().map(|one| &one.to.member));
+                self.is_lag_recorded |= matches!(step.action, Action::NoteMissed(_));
+                let mut readers = Vec::from_iter(effects.iter().map(|one| &one.instance.member));
                 if let Action::ReloadCertificates(member) | Action::TellSecrets(member, ..) =
                     &step.action
                 {
@@ -293,22 +307,24 @@ impl Run {
                     for pair in what.iter().map(|what| (what.to_string(), member.clone())) {
                         // The temporary login does not outlast the rotation.
                         match has_line("log-in-as") {
-                            true => self.state.has.remove(&pair),
-                            false => self.state.has.insert(pair),
+                            true => self.state.member_secrets.remove(&pair),
+                            false => self.state.member_secrets.insert(pair),
                         };
                     }
                 }
-                self.cut(stage);
+                self.record_interruption(stage);
             }
             note(&mut self.state, stage);
-            self.cut(stage);
+            self.record_interruption(stage);
         }
         Ok(())
     }
 
     /// Keeps the state, and the same with each member of the stage down.
-    fn cut(&mut self, stage: &Stage) {
-        let Some(cuts) = &mut self.cuts else { return };
+    fn record_interruption(&mut self, stage: &Stage) {
+        let Some(cuts) = &mut self.interruption_states else {
+            return;
+        };
         let title = stage.steps[0].action.title();
         cuts.push((title.clone(), self.state.clone()));
         for effect in stage
@@ -319,7 +335,7 @@ impl Run {
             let mut state = self.state.clone();
             let group = state.cluster.group(&effect.group);
             for set in [&mut group.running, &mut group.ready, &mut group.primaries] {
-                set.remove(&effect.to);
+                set.remove(&effect.instance);
             }
             cuts.push((format!("{title}, which stays down"), state));
         }

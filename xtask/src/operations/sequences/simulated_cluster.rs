@@ -9,7 +9,9 @@ use super::commit::Commit;
 use crate::observe::facts::group_of;
 use crate::observe::member_lists;
 use crate::safety::{Cluster, Group, Harm, replay};
-use crate::step::{Action, Effect, EffectKind, Instance, Purpose, Reason, Stage, Step};
+use crate::step::{
+    Action, DowntimePurpose, Effect, EffectKind, Instance, RestartReason, Stage, Step,
+};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct SimulatedCluster {
@@ -17,7 +19,7 @@ pub(super) struct SimulatedCluster {
     pub(super) cluster: Cluster,
     pub(super) hosts: BTreeMap<String, Host>,
     /// The hosts without power, each with the members that it ran, and their groups.
-    pub(super) dead: BTreeMap<String, Vec<(String, Instance)>>,
+    pub(super) powered_off_hosts: BTreeMap<String, Vec<(String, Instance)>>,
     pub(super) drained: BTreeSet<String>,
     /// Those of each host that was ever described.
     pub(super) addresses: BTreeMap<String, Vec<String>>,
@@ -38,9 +40,9 @@ pub(super) struct Host {
     /// By member, what its container was made from.
     pub(super) containers: BTreeMap<String, &'static Commit>,
     /// By member, whose configuration it has read last.
-    pub(super) loaded: BTreeMap<String, &'static Commit>,
+    pub(super) loaded_configs: BTreeMap<String, &'static Commit>,
     pub(super) volumes: BTreeSet<String>,
-    pub(super) out: Option<Purpose>,
+    pub(super) out_of_service: Option<DowntimePurpose>,
     pub(super) booted_since_mark: Option<bool>,
     /// That of a store that waits for its restore.
     pub(super) guard: Option<String>,
@@ -49,7 +51,7 @@ pub(super) struct Host {
 impl SimulatedCluster {
     pub(super) fn deployed(commit: &'static Commit) -> Self {
         let mut world = Self::default();
-        world.describe(commit);
+        world.apply_description(commit);
         for (workload, member) in commit.plan().members() {
             let (group, instance) = (workload.name.as_str(), Instance::of(member));
             world.host(&instance.host).home = Some(commit);
@@ -58,12 +60,12 @@ impl SimulatedCluster {
                 group.running.insert(instance);
             }
         }
-        world.settle();
+        world.elect_primaries();
         world
     }
 
     /// Makes the groups those of a commit, and keeps their members.
-    pub(super) fn describe(&mut self, commit: &Commit) {
+    pub(super) fn apply_description(&mut self, commit: &Commit) {
         for host in commit.plan().inventory.hosts() {
             let addresses = host.addresses.iter().map(|one| one.ip.to_string());
             self.addresses
@@ -101,22 +103,22 @@ impl SimulatedCluster {
             let own = group.running.extract_if(.., |one| one.host == host);
             members.extend(own.map(|one| (name.clone(), one)));
         }
-        self.dead.insert(host.to_owned(), members);
-        self.settle();
+        self.powered_off_hosts.insert(host.to_owned(), members);
+        self.elect_primaries();
     }
 
     pub(super) fn power_on(&mut self, host: &str) {
-        for (group, member) in self.dead.remove(host).unwrap() {
+        for (group, member) in self.powered_off_hosts.remove(host).unwrap() {
             self.group(&group).running.insert(member);
         }
         self.host(host).boot();
-        self.settle();
+        self.elect_primaries();
     }
 
     /// An empty machine takes its name and its address.
-    pub(super) fn replace(&mut self, host: &str) {
+    pub(super) fn replace_host(&mut self, host: &str) {
         self.power_off(host);
-        self.dead.remove(host);
+        self.powered_off_hosts.remove(host);
         self.hosts.remove(host);
         for group in self.cluster.values_mut() {
             group.with_data.retain(|one| one.host != host);
@@ -128,7 +130,7 @@ impl SimulatedCluster {
     }
 
     /// What the stores do by themselves: each shard elects one of the members that may lead.
-    pub(super) fn settle(&mut self) {
+    pub(super) fn elect_primaries(&mut self) {
         for (name, group) in &mut self.cluster {
             group.ready.clone_from(&group.running);
             group
@@ -142,7 +144,7 @@ impl SimulatedCluster {
             candidates.sort_by_key(|one| {
                 (
                     !possible.contains(one),
-                    !group.preferred.contains(&one.member),
+                    !group.preferred_primaries.contains(&one.member),
                 )
             });
             for one in candidates {
@@ -164,7 +166,7 @@ impl SimulatedCluster {
             .iter_mut()
             .filter(|(_, host)| host.next.is_some())
         {
-            let take = Hosts::roll(commit.plan(), name, "take");
+            let take = Hosts::run_rollout_step(commit.plan(), name, "take");
             // It may be an argument of `on_host`.
             let argument = format!("'{take}'");
             let mut lines = step.lines.iter();
@@ -179,16 +181,18 @@ impl SimulatedCluster {
             return Err(found.text);
         }
         for effect in &effects {
-            self.note_container(commit, &step.action, effect)?;
+            self.record_container(commit, &step.action, effect)?;
         }
-        self.note_marks(commit, &step.action);
+        self.record_marks(commit, &step.action);
         if let Action::Finish(host, _) = &step.action
-            && step.lines.contains(&Hosts::rest(commit.plan(), host))
+            && step
+                .lines
+                .contains(&Hosts::finish_change(commit.plan(), host))
         {
             self.remove_former_groups(commit, host);
         }
         if !effects.is_empty() || matches!(step.action, Action::EndDrain(_)) {
-            self.settle();
+            self.elect_primaries();
         }
         Ok(())
     }
@@ -205,14 +209,14 @@ impl SimulatedCluster {
     }
 
     fn ensure_possible(&self, commit: &Commit, action: &Action) -> Result<(), String> {
-        for Effect { to, kind, .. } in action.effects() {
-            if self.dead.contains_key(&to.host)
+        for Effect { instance, kind, .. } in action.effects() {
+            if self.powered_off_hosts.contains_key(&instance.host)
                 && !matches!(
                     kind,
                     EffectKind::Leave | EffectKind::Forget | EffectKind::Drain
                 )
             {
-                return Err(format!("{} is dead", to.host));
+                return Err(format!("{} is dead", instance.host));
             }
         }
         // The check of a store counts its members.
@@ -236,15 +240,15 @@ impl SimulatedCluster {
             .contains(instance)
     }
 
-    fn note_container(
+    fn record_container(
         &mut self,
         commit: &Commit,
         action: &Action,
-        Effect { to, kind, .. }: &Effect,
+        Effect { instance, kind, .. }: &Effect,
     ) -> Result<(), String> {
         let keeps_container = matches!(
             action,
-            Action::Restart(_, Reason::Requested, _)
+            Action::Restart(_, RestartReason::Requested, _)
                 | Action::Resume(_)
                 | Action::StopClients(..)
                 | Action::StopHost(..)
@@ -252,23 +256,25 @@ impl SimulatedCluster {
         );
         match kind {
             EffectKind::Stop if !keeps_container => {
-                self.host(&to.host).containers.remove(&to.member);
+                self.host(&instance.host)
+                    .containers
+                    .remove(&instance.member);
             }
             EffectKind::Start => {
-                self.drained.remove(&to.member);
-                let host = self.host(&to.host);
-                if matches!(action, Action::Restart(_, Reason::Forced, _)) {
-                    host.renewed.insert(to.member.clone());
+                self.drained.remove(&instance.member);
+                let host = self.host(&instance.host);
+                if matches!(action, Action::Restart(_, RestartReason::Forced, _)) {
+                    host.renewed.insert(instance.member.clone());
                 }
                 if !keeps_container {
                     let files = host.home.ok_or("the host has no files")?;
-                    self.create(files, to);
-                } else if !host.containers.contains_key(&to.member) {
-                    return Err(format!("{to} has no container"));
+                    self.create(files, instance);
+                } else if !host.containers.contains_key(&instance.member) {
+                    return Err(format!("{instance} has no container"));
                 }
             }
-            EffectKind::CopyFrom(_) => self.fill_volumes(commit, to),
-            EffectKind::Drain => drop(self.drained.insert(to.member.clone())),
+            EffectKind::CopyFrom(_) => self.fill_volumes(commit, instance),
+            EffectKind::Drain => drop(self.drained.insert(instance.member.clone())),
             EffectKind::Stop
             | EffectKind::SwitchOver
             | EffectKind::Join
@@ -286,7 +292,9 @@ impl SimulatedCluster {
             return;
         }
         self.host(host).containers.insert(member.clone(), commit);
-        self.host(host).loaded.insert(member.clone(), commit);
+        self.host(host)
+            .loaded_configs
+            .insert(member.clone(), commit);
         self.fill_volumes(commit, instance);
         // The first member of a store begins its list with all that are described.
         let has_list = member_lists::stores(plan).any(|(store, _)| store.name == workload.name);
@@ -309,7 +317,7 @@ impl SimulatedCluster {
     }
 
     #[expect(clippy::wildcard_enum_match_arm, reason = "the others leave no mark")]
-    fn note_marks(&mut self, commit: &'static Commit, action: &Action) {
+    fn record_marks(&mut self, commit: &'static Commit, action: &Action) {
         match action {
             Action::Reload(component) => self.reload(commit, component),
             Action::SendFiles(host) => self.host(host).next = Some(commit),
@@ -334,29 +342,29 @@ impl SimulatedCluster {
             }
             Action::ForgetFormerHosts => {
                 for host in commit.hosts.keys() {
-                    if !self.dead.contains_key(host) {
+                    if !self.powered_off_hosts.contains_key(host) {
                         self.host(host).former_settings.clear();
                     }
                 }
             }
             Action::AwaitRestore(_, guard) => {
                 for host in commit.hosts.keys() {
-                    if !self.dead.contains_key(host) {
+                    if !self.powered_off_hosts.contains_key(host) {
                         self.host(host).guard = Some(guard.clone());
                     }
                 }
             }
             Action::KeepOut(members) => self.drained.extend(members.iter().cloned()),
             Action::EndDrain(members) => self.drained.retain(|one| !members.contains(one)),
-            Action::TakeOut(host, purpose) => self.host(host).out = Some(*purpose),
+            Action::TakeOut(host, purpose) => self.host(host).out_of_service = Some(*purpose),
             Action::MarkForReboot(host) => self.host(host).booted_since_mark = Some(false),
             Action::Reboot(host) => self.host(host).boot(),
             Action::Unmark(host) => self.host(host).booted_since_mark = None,
             Action::PutBack(host, _, ends) => {
                 let host = self.host(host);
-                host.out = None;
+                host.out_of_service = None;
                 host.booted_since_mark
-                    .take_if(|_| *ends == Purpose::Maintenance);
+                    .take_if(|_| *ends == DowntimePurpose::Maintenance);
             }
             _ => {}
         }
@@ -373,7 +381,7 @@ impl SimulatedCluster {
         for (name, host) in self
             .hosts
             .iter()
-            .filter(|(name, _)| !self.dead.contains_key(*name))
+            .filter(|(name, _)| !self.powered_off_hosts.contains_key(*name))
         {
             for (member, commit) in &host.containers {
                 let (instance, digest) = (
@@ -388,7 +396,10 @@ impl SimulatedCluster {
                 );
             }
             facts.extend(host.home.map(|_| format!("{name} has files")));
-            facts.extend(host.out.map(|_| format!("{name} is out of service")));
+            facts.extend(
+                host.out_of_service
+                    .map(|_| format!("{name} is out of service")),
+            );
             if host.next.or(host.before).is_some() || host.booted_since_mark.is_some() {
                 facts.insert(format!("{name} has an unfinished operation"));
             }

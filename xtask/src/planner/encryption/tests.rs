@@ -2,7 +2,7 @@ use std::process::Command;
 
 use lurus_spec::model::Encryption::{Accepted, Off, Offered, Required};
 use lurus_spec::plan::Platform as _;
-use lurus_spec::targets::encryption::states;
+use lurus_spec::targets::encryption::parse_states;
 use lurus_spec::targets::hosts::Hosts;
 
 use super::*;
@@ -11,21 +11,24 @@ use crate::backend::shell::FUNCTIONS;
 fn plan(state: Encryption) -> Plan {
     let mut clusters = sample::clusters();
     clusters.retain(|cluster| cluster.name.value.as_str() == "minimal");
-    let cluster = crate::fixture::in_state(clusters.remove(0), state);
+    let cluster = crate::fixture::with_encryption_state(clusters.remove(0), state);
     let mut compiled = lurus_spec::compile_plans(&cluster).unwrap();
     compiled.plans.remove(Hosts.name()).unwrap()
 }
 
 /// The passes from what Docker answers.
-fn from(plan: &Plan, answer: &str, begun: &[(&str, Encryption)]) -> Vec<Pass> {
+fn passes_from(plan: &Plan, answer: &str, begun: &[(&str, Encryption)]) -> Vec<Pass> {
     let begun = begun.iter();
     let begun = begun.map(|(store, state)| (store.parse().unwrap(), *state));
-    passes(plan, &states(plan, answer), &begun.collect())
+    passes(plan, &parse_states(plan, answer), &begun.collect())
 }
 
 #[track_caller]
 fn check(plan: &Plan, answer: &str, begun: &[(&str, Encryption)], expected: &[&str]) {
-    let texts: Vec<String> = from(plan, answer, begun).iter().map(Pass::text).collect();
+    let texts: Vec<String> = passes_from(plan, answer, begun)
+        .iter()
+        .map(Pass::text)
+        .collect();
     assert_eq!(texts, expected);
 }
 
@@ -91,10 +94,13 @@ fn only_the_pass_that_closes_ports_asks_and_only_etcd_is_told_together() {
             .collect()
     };
     let (accepted, required) = (plan(Accepted), plan(Required));
-    let passes = from(&required, "pg-1 offered\netcd-1 offered", &[]);
+    let passes = passes_from(&required, "pg-1 offered\netcd-1 offered", &[]);
     assert!(found(passes[0].precheck(&Hosts, &accepted)).is_empty());
     let together = ["prepare-encryption/etcd/accepted"];
-    assert_eq!(found(passes[0].orders(&Hosts, &accepted)), together);
+    assert_eq!(
+        found(passes[0].cluster_wide_stage(&Hosts, &accepted)),
+        together
+    );
     let asked = ["no-plaintext/pg"];
     assert_eq!(found(passes[1].precheck(&Hosts, &required)), asked);
 }
@@ -113,8 +119,8 @@ fn plain_clients_stop_it_with_their_names_and_so_does_a_member_without_an_answer
     assert!(run("encrypted pg true true").0);
     assert!(!run("encrypted pg false true").0);
     assert!(!run("encrypted pg '[ $rounds != 3 ] || echo a'").0);
-    let (is_fine, text) = run("encrypted pg 'echo b' true 'echo a; echo b'");
-    assert!(!is_fine && text.contains("use plaintext: a; b. "), "{text}");
+    let (is_ok, text) = run("encrypted pg 'echo b' true 'echo a; echo b'");
+    assert!(!is_ok && text.contains("use plaintext: a; b. "), "{text}");
 }
 
 #[test]

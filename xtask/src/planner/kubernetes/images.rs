@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lurus_spec::file_tree::digest;
 use lurus_spec::plan::{Kind, Plan, Workload};
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 use lurus_spec::targets::k3s::K3s;
 
-use super::nodes::Note;
+use super::nodes::SetupMarker;
 use crate::observe::facts::HostFacts;
 use crate::step::{Action, Stage, Step};
 use crate::system::images::SavedImages;
@@ -29,30 +29,30 @@ pub(crate) fn stages(
     let mut stages = Vec::new();
     // A build replaces the image of the same name, so the hosts of each processor get theirs before the next one.
     for (architecture, hosts) in processors {
-        let recipes = K3s::builds(plan, architecture);
+        let recipes = K3s::build_commands(plan, architecture);
         let (mut builds, mut brought) = (BTreeMap::new(), Vec::new());
         for (host, facts) in hosts {
             let mut lines = Vec::new();
             for (image, (group, note)) in missing_images(plan, groups, (host, facts), saved) {
-                let import = K3s::import(host);
+                let import = K3s::import_image_command(host);
                 lines.push(
                     match (saved.get(&image, architecture), recipes.get(&image)) {
                         (Some(saved), _) => {
-                            format!("{import} < {}", quoted(&[saved.file.as_str()]))
+                            format!("{import} < {}", shell_line(&[saved.file.as_str()]))
                         }
                         (None, Some(build)) => {
                             builds.insert(image.clone(), build.clone());
                             format!("docker save {image} | {import}")
                         }
-                        (None, None) => K3s::pull(plan, host, &group.image),
+                        (None, None) => K3s::pull_command(plan, host, &group.image),
                     },
                 );
                 lines.extend(note.map(|note| note.line(plan, host)));
             }
-            let pin = K3s::pin(plan, host);
-            let pinned = Note::new("pins", &pin);
+            let pin = K3s::pin_images_command(plan, host);
+            let pinned = SetupMarker::new("pins", &pin);
             let action = match lines.is_empty() {
-                true if pinned.is_on(facts) => continue,
+                true if pinned.is_recorded_on(facts) => continue,
                 true => Action::PinImages(host.to_string()),
                 false => Action::PullImages(host.to_string()),
             };
@@ -87,26 +87,27 @@ fn missing_images<'p>(
     groups: &[&Workload],
     (host, facts): (&str, &HostFacts),
     saved: &SavedImages,
-) -> BTreeMap<String, (&'p Workload, Option<Note>)> {
+) -> BTreeMap<String, (&'p Workload, Option<SetupMarker>)> {
     let changed: BTreeSet<_> = groups.iter().map(|group| &group.name).collect();
     let missing = plan.workloads.iter().filter_map(|group| {
         let image = group.image.to_string();
         let is_own = group.members.iter().any(|one| one.host.as_str() == host);
-        let is_copied = group.to_build().is_some() || saved.0.contains_key(&image);
+        let is_copied = group.required_build().is_some() || saved.0.contains_key(&image);
         // A migration may run on any host, as a task does.
         let may_run = is_own || group.migration.is_some();
         let is_needed = group.kind != Kind::Service
             || may_run && is_copied
             || is_own && changed.contains(&group.name);
-        let dockerfile = group.to_build().map(|build| &build.dockerfile);
-        let note =
-            dockerfile.map(|dockerfile| Note::new(&digest(image.as_bytes())[..16], dockerfile));
+        let dockerfile = group.required_build().map(|build| &build.dockerfile);
+        let note = dockerfile
+            .map(|dockerfile| SetupMarker::new(&digest(image.as_bytes())[..16], dockerfile));
         // K3S writes out the registry, and has no tag beside a digest.
         let end = image
             .find('@')
             .map_or_else(|| format!("/{image}"), |at| image[at..].to_owned());
         let is_named = |known: &String| format!("/{known}").ends_with(&end);
-        let has = facts.images.iter().any(is_named) && note.iter().all(|note| note.is_on(facts));
+        let has =
+            facts.images.iter().any(is_named) && note.iter().all(|note| note.is_recorded_on(facts));
         (is_needed && !has).then_some((image, (group, note)))
     });
     missing.collect()

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lurus_spec::Compiled;
 use lurus_spec::file_tree::digest;
 use lurus_spec::plan::{Kind, Plan, Workload};
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 use lurus_spec::targets::k3s::{K3s, Node};
 
 use crate::observe::drift::Survey;
@@ -17,13 +17,13 @@ use crate::observe::nodes::Cluster;
 use crate::step::{Action, Stage, Step};
 
 /// A piece of work that a host notes.
-pub(crate) struct Note {
+pub(crate) struct SetupMarker {
     description: String,
     /// The digest of all that the work depends on.
     version: String,
 }
 
-impl Note {
+impl SetupMarker {
     pub(crate) fn new(what: &str, text: &str) -> Self {
         Self {
             description: what.to_owned(),
@@ -31,9 +31,9 @@ impl Note {
         }
     }
 
-    pub(crate) fn is_on(&self, facts: &HostFacts) -> bool {
+    pub(crate) fn is_recorded_on(&self, facts: &HostFacts) -> bool {
         facts
-            .done
+            .k3s_done_steps
             .contains(&format!("{}.{}", self.description, self.version))
     }
 
@@ -58,7 +58,7 @@ pub(crate) struct Nodes<'n> {
     pub(crate) hosts: &'n BTreeMap<String, HostFacts>,
     pub(crate) cluster: &'n Cluster,
     /// The hosts on which K3S has to restart although no file has changed, each with the purpose.
-    pub(crate) due: &'n BTreeMap<String, String>,
+    pub(crate) pending_restarts: &'n BTreeMap<String, String>,
 }
 
 /// The stages that set up hosts.
@@ -91,9 +91,9 @@ impl Nodes<'_> {
             let Some(facts) = self.hosts.get(host) else {
                 continue;
             };
-            let is_fresh = facts.k3s.is_empty();
-            let [firewall, settings] = self.notes(host);
-            if !firewall.is_on(facts) {
+            let is_fresh = facts.k3s_version.is_empty();
+            let [firewall, settings] = self.setup_markers(host);
+            if !firewall.is_recorded_on(facts) {
                 set_up.hosts.insert(host.to_owned());
                 let mut lines = K3s::load_firewall(plan, node);
                 lines.push(firewall.line(plan, host));
@@ -104,33 +104,37 @@ impl Nodes<'_> {
                 }
             }
             let joins = is_fresh || !self.cluster.nodes.contains_key(host);
-            let installs = joins || !facts.k3s.contains(&format!(" {release} "));
-            let due = self.due.get(host);
-            if !installs && due.is_none() && settings.is_on(facts) {
+            let installs = joins || !facts.k3s_version.contains(&format!(" {release} "));
+            let pending_restart = self.pending_restarts.get(host);
+            if !installs && pending_restart.is_none() && settings.is_recorded_on(facts) {
                 continue;
             }
             set_up.hosts.insert(host.to_owned());
             set_up.downloads |= installs;
-            let mut lines = K3s::settings(plan, node);
+            let mut lines = K3s::settings_commands(plan, node);
             let joined = running.iter().filter(|_| joins && node.is_server);
-            lines.extend(joined.map(|running| K3s::join(plan, node, running)));
+            lines.extend(joined.map(|running| K3s::join_command(plan, node, running)));
             lines.push(match installs {
-                true => K3s::install(plan, node),
-                false => K3s::restart(node),
+                true => K3s::install_command(plan, node),
+                false => K3s::restart_command(node),
             });
-            lines.extend(node.is_server.then(|| answers(host)));
+            lines.extend(node.is_server.then(|| wait_for_server(host)));
             if *node == source && running.is_none() {
-                lines.push(K3s::credentials(plan, node));
-            } else if *node == source && due.is_some() {
+                lines.push(K3s::fetch_credentials_command(plan, node));
+            } else if *node == source && pending_restart.is_some() {
                 // The former credentials hold until they expire, and may lead through a tunnel.
-                lines.push(format!("{} || true", K3s::credentials(plan, node)));
+                lines.push(format!(
+                    "{} || true",
+                    K3s::fetch_credentials_command(plan, node)
+                ));
             }
-            lines.extend(K3s::joined(node));
+            lines.extend(K3s::wait_joined_commands(node));
             if !joins {
                 lines.extend(wait_for_pods(survey, host));
             }
             lines.push(settings.line(plan, host));
-            let purpose = due.map_or_default(|due| format!(" {due}"));
+            let purpose =
+                pending_restart.map_or_default(|pending_restart| format!(" {pending_restart}"));
             let action = match joins {
                 true => Action::InstallK3s(host.to_string(), release.to_string()),
                 false => Action::RestartK3s(host.to_string(), release.to_string(), purpose),
@@ -142,26 +146,31 @@ impl Nodes<'_> {
         }
         set_up.stages.push(Stage::of(fresh_firewalls));
         if !(starts.is_empty() && fresh_agents.is_empty()) {
-            let line = K3s::token(plan, &source);
+            let line = K3s::write_token_command(plan, &source);
             set_up
                 .stages
                 .push(Stage::single_step(Action::FetchToken, vec![line]));
         }
-        let replaced = self.replaced().map(|host| self.forget(host));
+        let replaced = self
+            .replaced_hosts()
+            .map(|host| self.remove_stale_node(host));
         set_up.stages.extend(replaced.chain(starts));
         set_up.stages.push(Stage::of(fresh_agents));
         set_up
     }
 
     /// The hosts that are new machines under the name of a node.
-    pub(crate) fn replaced(&self) -> impl Iterator<Item = &str> {
-        let fresh = self.hosts.iter().filter(|(_, facts)| facts.k3s.is_empty());
+    pub(crate) fn replaced_hosts(&self) -> impl Iterator<Item = &str> {
+        let fresh = self
+            .hosts
+            .iter()
+            .filter(|(_, facts)| facts.k3s_version.is_empty());
         let fresh = fresh.map(|(host, _)| host.as_str());
         fresh.filter(|host| self.cluster.nodes.contains_key(*host))
     }
 
     /// The tasks of the components that have lost data with a host. They give an empty member its place again.
-    pub(crate) fn healing(&self, host: &str) -> Vec<&Workload> {
+    pub(crate) fn recovery_tasks(&self, host: &str) -> Vec<&Workload> {
         let lost = self
             .plan
             .members()
@@ -175,12 +184,12 @@ impl Nodes<'_> {
 
     /// The stage that makes room for a new machine. K3S rejects it until the old node is deleted, with its password and its place in
     /// etcd. That comes last, so that an interrupted rollout still sees the replacement.
-    fn forget(&self, host: &str) -> Stage {
-        let directories = K3s::directories(self.plan).into_iter();
+    fn remove_stale_node(&self, host: &str) -> Stage {
+        let directories = K3s::volume_dir_commands(self.plan).into_iter();
         let own = directories.filter(|(own, _)| own.as_str() == host);
         let mut lines: Vec<String> = own.map(|(_, line)| line).collect();
         let space = self.plan.identity().project();
-        lines.extend(self.healing(host).into_iter().map(|task| {
+        lines.extend(self.recovery_tasks(host).into_iter().map(|task| {
             let label = format!("app.kubernetes.io/name={}", task.name);
             format!("kubectl -n {space} delete job -l {label}")
         }));
@@ -199,15 +208,18 @@ impl Nodes<'_> {
     }
 
     /// The notes of a host that has today's firewall, and today's settings of K3S.
-    fn notes(&self, host: &str) -> [Note; 2] {
-        let place = format!("{}/k3s/bootstrap/{host}/", self.compiled.name);
+    fn setup_markers(&self, host: &str) -> [SetupMarker; 2] {
+        let bootstrap_dir = format!("{}/k3s/bootstrap/{host}/", self.compiled.name);
         let mut texts = [String::new(), String::new()];
         for (path, file) in self.compiled.tree.iter() {
-            if let Some(path) = path.as_str().strip_prefix(&place) {
+            if let Some(path) = path.as_str().strip_prefix(&bootstrap_dir) {
                 texts[usize::from(path.contains("rancher"))] += &file.text;
             }
         }
-        [Note::new("filter", &texts[0]), Note::new("k3s", &texts[1])]
+        [
+            SetupMarker::new("filter", &texts[0]),
+            SetupMarker::new("k3s", &texts[1]),
+        ]
     }
 }
 
@@ -216,16 +228,20 @@ pub(crate) fn installed_servers<'n>(
     nodes: &'n [Node],
     hosts: &BTreeMap<String, HostFacts>,
 ) -> Vec<&'n Node> {
-    let has_k3s = |host: &String| hosts.get(host).is_some_and(|facts| !facts.k3s.is_empty());
+    let has_k3s = |host: &String| {
+        hosts
+            .get(host)
+            .is_some_and(|facts| !facts.k3s_version.is_empty())
+    };
     let servers = nodes.iter().filter(|node| node.is_server);
     servers.filter(|node| has_k3s(&node.host)).collect()
 }
 
 /// The line that waits for this server itself: its node stays `Ready` for a while even if it does not start.
-fn answers(host: &str) -> String {
+fn wait_for_server(host: &str) -> String {
     let what = format!("Kubernetes to answer on {host}");
     let line = format!("ssh {host} sudo k3s kubectl get --raw /readyz");
-    quoted(&["awaits", &what, "300", &line, "1 ok"])
+    shell_line(&["awaits", &what, "300", &line, "1 ok"])
 }
 
 /// The lines that wait for a host's pods after K3S restarts. Pods that were not ready before are skipped: this rollout may be their fix.
@@ -256,7 +272,7 @@ fn delete(host: &str) -> String {
 
 /// The line that succeeds if a rollout has set up this host. Other nodes are not ours to remove.
 pub(crate) fn is_managed(plan: &Plan, host: &str) -> String {
-    quoted(&[
+    shell_line(&[
         "ssh",
         host,
         "test",
@@ -271,11 +287,11 @@ pub(crate) fn remove_node(plan: &Plan, host: &str, is_server: bool) -> Stage {
     let stop = "for unit in k3s k3s-agent; do ! systemctl cat $unit >/dev/null 2>&1 || sudo systemctl disable --now $unit; done";
     let mut lines = vec![
         format!("kubectl drain --ignore-daemonsets --delete-emptydir-data --timeout=15m {host}"),
-        K3s::revoke(host),
+        K3s::revoke_token_command(host),
     ];
     lines.extend(is_server.then(|| delete(host)));
     lines.extend([
-        quoted(&["ssh", host, stop]),
+        shell_line(&["ssh", host, stop]),
         delete(host),
         format!("ssh {host} rm -r {}/done", Hosts::rollout_folder(plan)),
     ]);
@@ -287,6 +303,6 @@ pub(crate) fn spread_dns(cluster: &Cluster, nodes: &[Node]) -> Option<Stage> {
     let wanted = cluster.desired_dns_pods(nodes)?;
     Some(Stage::single_step(
         Action::SpreadDns,
-        K3s::spread_dns(wanted),
+        K3s::spread_dns_commands(wanted),
     ))
 }

@@ -11,10 +11,10 @@ use lurus_spec::file_tree::{Impact, TreePath};
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Kind, Member, MemberAction, Plan, ScrapeSubject, Steps, Workload};
 use lurus_spec::targets::Target as _;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 use lurus_spec::targets::k3s::K3s;
 use lurus_spec::targets::k3s::is_deployment;
-use lurus_spec::targets::k3s::manifests::applied_together;
+use lurus_spec::targets::k3s::manifests::manifest_bundle;
 use lurus_spec::targets::k3s::migration::skip_migration;
 use serde_json::{Value, json};
 
@@ -26,8 +26,8 @@ use crate::planner::encryption::Pass;
 use crate::planner::migration::{self, Migrations};
 use crate::planner::restart::RollingRestart;
 use crate::planner::rollout::membership;
-use crate::safety::{State, Waivers, healthy};
-use crate::step::{Action, Reason, Restart, Stage, Step, Subject};
+use crate::safety::{State, Waivers, health_gate};
+use crate::step::{Action, Restart, RestartReason, Stage, Step, Subject};
 
 /// What is known about the pods of a cluster before they change.
 pub(crate) struct Pods<'p> {
@@ -45,9 +45,9 @@ pub(crate) struct Pods<'p> {
 
 impl<'p> Pods<'p> {
     /// The groups whose manifests differ, or whose pods have not followed them yet.
-    pub(crate) fn affected(&self) -> impl Iterator<Item = &'p Workload> {
+    pub(crate) fn affected_groups(&self) -> impl Iterator<Item = &'p Workload> {
         self.plan.workloads.iter().filter(|group| {
-            let own = |kind| self.survey.of(kind, group.name.as_str());
+            let own = |kind| self.survey.group_objects(kind, group.name.as_str());
             let is_behind = match group.kind {
                 Kind::Service => group.members.iter().any(|one| !self.is_ready(group, one)),
                 Kind::Task { .. } => !own("Job").all(|job| Survey::has_ended_as(job, "Complete")),
@@ -56,8 +56,8 @@ impl<'p> Pods<'p> {
             is_behind
                 || own("Deployment").any(Survey::has_older_pods)
                 || self.needs_migration(group)
-                || self.handover(group).is_some()
-                || self.is_held(group)
+                || self.controller_handover(group).is_some()
+                || self.is_update_paused(group)
                 || !self.changes(&manifest(group)).is_empty()
         })
     }
@@ -65,21 +65,24 @@ impl<'p> Pods<'p> {
     /// The pods as the checker sees them. One that is not ready counts as down.
     pub(crate) fn state(&self) -> State {
         let is_ready = |group: &_, member: &_| self.is_ready(group, member);
-        let mut state = State::running(self.plan, is_ready, self.leaders);
+        let mut state = State::assume_healthy(self.plan, is_ready, self.leaders);
         state.alerts.clone_from(&self.alerts);
         for group in self
-            .affected()
+            .affected_groups()
             .filter(|group| self.is_replaced_by_rollout(group))
         {
-            let mut pods = self.survey.of("Pod", group.name.as_str());
+            let mut pods = self.survey.group_objects("Pod", group.name.as_str());
             let image = group.image.to_string();
             let is_older = pods.any(|pod| pod["spec"]["containers"][0]["image"] != image);
-            let is_forming = membership::becomes_a_cluster(group, self.size(group));
+            let is_forming = membership::becomes_a_cluster(group, self.replica_count(group));
             for (set, is_in) in [
-                (&mut state.older, is_older),
-                (&mut state.restarted, self.is_held(group)),
-                (&mut state.unsettled, self.is_held(group)),
-                (&mut state.forming, is_forming),
+                (&mut state.with_older_image, is_older),
+                (&mut state.restarted, self.is_update_paused(group)),
+                (
+                    &mut state.with_pending_settings,
+                    self.is_update_paused(group),
+                ),
+                (&mut state.forming_components, is_forming),
             ] {
                 set.extend(is_in.then(|| group.component.to_string()));
             }
@@ -90,11 +93,11 @@ impl<'p> Pods<'p> {
     /// The steps that need a person.
     pub(crate) fn manual_steps(&self) -> Vec<String> {
         let mut steps = Vec::new();
-        for group in self.affected() {
+        for group in self.affected_groups() {
             let objects = Objects::between(self.changes(&manifest(group)));
             steps.extend(objects.manual_steps(&self.impact(group)));
-            let shrinks =
-                self.size(group) > group.members.len() && group.membership.remove.is_none();
+            let shrinks = self.replica_count(group) > group.members.len()
+                && group.membership.remove.is_none();
             let leaving = group.resizing.iter().filter(|_| shrinks);
             steps.extend(leaving.map(|item| {
                 format!(
@@ -109,17 +112,17 @@ impl<'p> Pods<'p> {
     pub(crate) fn stages(&self) -> Vec<Stage> {
         let mut stages = Vec::new();
         if !self.changes("storage.yaml").is_empty() {
-            let hosts = K3s::directories(self.plan).into_iter();
+            let hosts = K3s::volume_dir_commands(self.plan).into_iter();
             let steps = hosts.map(|(host, line)| {
                 Step::new(Action::MakeDirectories(host.to_string()), vec![line])
             });
             stages.push(Stage::of(steps.collect()));
         }
         let shared = ["namespace.yaml", "storage.yaml", "network.yaml"].into_iter();
-        let shared = shared.filter_map(|path| self.apply(path));
+        let shared = shared.filter_map(|path| self.apply_if_changed(path));
         // A new K3S may still be installing Traefik.
         let of_traefik = self
-            .apply("middlewares.yaml")
+            .apply_if_changed("middlewares.yaml")
             .into_iter()
             .flat_map(|apply| ["traefik_installed".to_owned(), apply]);
         let lines = shared
@@ -128,52 +131,58 @@ impl<'p> Pods<'p> {
             .collect();
         stages.push(Stage::single_step(Action::ApplyShared, lines));
         stages.extend(membership::removal_stages(&K3s, self.plan, |group| {
-            self.size(group)
+            self.replica_count(group)
         }));
-        stages.push(self.pass.orders(&K3s, self.plan));
+        stages.push(self.pass.cluster_wide_stage(&K3s, self.plan));
 
-        let concerned: Vec<&Workload> = self.affected().collect();
+        let affected: Vec<&Workload> = self.affected_groups().collect();
         let mut start_steps: Vec<_> = self.plan.order.iter().collect();
-        if self.pass.is_falling() {
+        if self.pass.is_downgrade() {
             start_steps.reverse();
         }
-        let mut migrations = Migrations::due(self.plan, |group| self.needs_migration(group));
+        let mut migrations =
+            Migrations::find_pending(self.plan, |group| self.needs_migration(group));
         let mut last = Vec::new();
         for start_step in start_steps {
-            let own = concerned.iter().copied();
+            let own = affected.iter().copied();
             let own: Vec<&Workload> = own
                 .filter(|own| own.component == start_step.component)
                 .collect();
             if own.is_empty() {
                 continue;
             }
-            let due = migrations.before(&start_step.component).into_iter();
-            stages.extend(due.map(|group| self.migration(group, &concerned)));
-            stages.extend(self.component(&start_step.component, &own));
+            let pending = migrations
+                .take_required_by(&start_step.component)
+                .into_iter();
+            stages.extend(pending.map(|group| self.migration(group, &affected)));
+            stages.extend(self.component_stages(&start_step.component, &own));
             // Those that watch others can be healthy only at the end.
             if start_step.watches {
                 &mut last
             } else {
                 &mut stages
             }
-            .push(healthy(&start_step.component));
+            .push(health_gate(&start_step.component));
         }
-        let edge = self.apply("edge.yaml").into_iter().collect();
+        let edge = self.apply_if_changed("edge.yaml").into_iter().collect();
         stages.push(Stage::single_step(Action::ApplyEdge, edge));
         // Until now, clients and monitoring may have used the names of the former pods.
-        for group in &concerned {
-            if let Some(line) = self.handover(group) {
+        for group in &affected {
+            if let Some(line) = self.controller_handover(group) {
                 let action = Action::AwaitPods(group.name.to_string(), Vec::new());
-                let step = Step::new(action, vec![line, K3s::rolled_out(self.plan, group)]);
+                let step = Step::new(
+                    action,
+                    vec![line, K3s::wait_for_rollout_command(self.plan, group)],
+                );
                 let time = restart_time(group, None) * group.members.len() as u64;
-                stages.push(step.allowing(time).into_stage());
+                stages.push(step.with_extra_time(time).into_stage());
             }
         }
         // A task may wait for members that start later.
-        let tasks = concerned
+        let tasks = affected
             .iter()
             .filter(|group| matches!(group.kind, Kind::Task { .. }));
-        let tasks = tasks.map(|group| self.finished(group));
+        let tasks = tasks.map(|group| self.wait_for_task(group));
         stages.push(Step::new(Action::Prune, self.survey.prune_commands.clone()).into_stage());
         stages.push(Step::new(Action::AwaitTasks, tasks.collect()).into_stage());
         stages.extend(last);
@@ -181,7 +190,7 @@ impl<'p> Pods<'p> {
     }
 
     /// The line that waits until a task has finished.
-    fn finished(&self, task: &Workload) -> String {
+    fn wait_for_task(&self, task: &Workload) -> String {
         let (space, own) = (self.plan.identity().project(), label(task));
         format!("kubectl -n {space} wait --for=condition=Complete --timeout=15m job -l {own}")
     }
@@ -189,52 +198,52 @@ impl<'p> Pods<'p> {
     fn needs_migration(&self, group: &Workload) -> bool {
         let name = group.name.to_string();
         !self.changes(&format!("migrations/{name}.yaml")).is_empty()
-            || self.survey.migrating.contains(&name)
+            || self.survey.migrating_services.contains(&name)
     }
 
     /// The line that moves the pods of a group to another kind of controller, if it still has the former one: the service has gained or
     /// lost a volume. COMPAT(0.5.0): every service was a StatefulSet.
-    fn handover(&self, group: &Workload) -> Option<String> {
+    fn controller_handover(&self, group: &Workload) -> Option<String> {
         let (name, space) = (group.name.as_str(), self.plan.identity().project());
         let [from, to] = match is_deployment(self.plan, group) {
             true => ["StatefulSet", "Deployment"],
             false => ["Deployment", "StatefulSet"],
         };
-        let mut previous = self.survey.of(from, name);
+        let mut previous = self.survey.group_objects(from, name);
         let is_due = group.kind == Kind::Service
             && previous.any(|object| object["metadata"]["name"] == name);
-        is_due.then(|| quoted(&["handed_over", &space, name, from, to]))
+        is_due.then(|| shell_line(&["handed_over", &space, name, from, to]))
     }
 
     /// The stage of a migration. It waits for the tasks that create its databases and users.
-    fn migration(&self, group: &Workload, concerned: &[&Workload]) -> Stage {
+    fn migration(&self, group: &Workload, affected: &[&Workload]) -> Stage {
         if self.skips_migrations {
             let action = Action::Apply(format!("{}.migration", group.name));
             return Stage::single_step(action, vec![skip_migration(self.plan, group)]);
         }
         let tasks = self
             .plan
-            .before_migration(group)
+            .migration_prerequisites(group)
             .into_iter()
             .filter(|item| {
-                let is_concerned = concerned.iter().any(|other| other.name == item.name);
-                is_concerned && matches!(item.kind, Kind::Task { .. })
+                let is_affected = affected.iter().any(|other| other.name == item.name);
+                is_affected && matches!(item.kind, Kind::Task { .. })
             });
-        let lines = tasks.map(|task| self.finished(task));
-        let lines = lines.chain(migration::guards(&K3s, self.plan, group));
-        let run = K3s::migrate(self.plan, group);
-        let run = migration::diagnosed(&K3s, self.plan, group, run, |_| true);
+        let lines = tasks.map(|task| self.wait_for_task(task));
+        let lines = lines.chain(migration::guard_commands(&K3s, self.plan, group));
+        let run = K3s::migration_command(self.plan, group);
+        let run = migration::with_diagnostics(&K3s, self.plan, group, run, |_| true);
         migration::stage(group, lines.chain([run]).collect())
     }
 
     /// The stages of one component, of which these groups are concerned.
-    fn component(&self, name: &Name, groups: &[&Workload]) -> Vec<Stage> {
+    fn component_stages(&self, name: &Name, groups: &[&Workload]) -> Vec<Stage> {
         let in_turn = |group: &&&Workload| self.is_replaced_by_rollout(group);
         let stores: Vec<&Workload> = groups.iter().filter(in_turn).copied().collect();
         let [first, last] = [0, 1].map(|at| {
             let lines = groups
                 .iter()
-                .flat_map(|own| self.inside(own, &self.settings(own)[at]));
+                .flat_map(|own| self.exec_in_member(own, &self.settings_commands(own)[at]));
             lines.collect::<Vec<_>>()
         });
         let mut stages = vec![Stage::single_step(
@@ -243,21 +252,22 @@ impl<'p> Pods<'p> {
         )];
 
         // A new exporter may log in as a user that old members lack, and would report them as down.
-        let (exporters, others): (Vec<&Workload>, Vec<&Workload>) =
-            groups.iter().partition(|own| self.queries(own, &stores));
+        let (exporters, others): (Vec<&Workload>, Vec<&Workload>) = groups
+            .iter()
+            .partition(|own| self.is_exporter_for(own, &stores));
         let mut lines: Vec<String> = stores
             .iter()
             .map(|own| self.update_strategy_command(own, true))
             .collect();
         for group in others {
-            let mut jobs = self.survey.of("Job", group.name.as_str());
+            let mut jobs = self.survey.group_objects("Job", group.name.as_str());
             let has_failed = matches!(group.kind, Kind::Task { .. })
                 && jobs.any(|job| Survey::has_ended_as(job, "Failed"));
             let space = self.plan.identity().project();
             lines.extend(
                 has_failed.then(|| format!("kubectl -n {space} delete job -l {}", label(group))),
             );
-            lines.push(self.applied(&manifest(group)));
+            lines.push(self.apply_command(&manifest(group)));
         }
         stages.push(Stage::single_step(Action::Apply(name.to_string()), lines));
 
@@ -267,7 +277,7 @@ impl<'p> Pods<'p> {
             let members = members.map(|member| Restart {
                 workload: group,
                 member,
-                reason: Reason::Changed,
+                reason: RestartReason::Changed,
                 is_running: self.is_ready(group, member),
             });
             let members: Vec<Restart<'_>> = members.collect();
@@ -288,13 +298,17 @@ impl<'p> Pods<'p> {
             .iter()
             .map(|own| self.update_strategy_command(own, false))
             .collect();
-        lines.extend(exporters.iter().map(|own| self.applied(&manifest(own))));
-        let services = groups
-            .iter()
-            .filter(|group| group.kind == Kind::Service && self.handover(group).is_none());
+        lines.extend(
+            exporters
+                .iter()
+                .map(|own| self.apply_command(&manifest(own))),
+        );
+        let services = groups.iter().filter(|group| {
+            group.kind == Kind::Service && self.controller_handover(group).is_none()
+        });
         lines.extend(services.flat_map(|group| {
-            let released = self.released(group).into_iter();
-            released.chain([K3s::rolled_out(self.plan, group)])
+            let released = self.guarded_release_command(group).into_iter();
+            released.chain([K3s::wait_for_rollout_command(self.plan, group)])
         }));
         let time = groups
             .iter()
@@ -306,12 +320,12 @@ impl<'p> Pods<'p> {
             _ => None,
         });
         let step = Step::new(Action::AwaitPods(name.to_string(), sole.collect()), lines);
-        stages.push(step.allowing(time.sum()).into_stage());
+        stages.push(step.with_extra_time(time.sum()).into_stage());
         stages
     }
 
     /// The line that stops a bad release at its first pod, and rolls it back; `None` unless Kubernetes replaces the pods of an application.
-    fn released(&self, group: &Workload) -> Option<String> {
+    fn guarded_release_command(&self, group: &Workload) -> Option<String> {
         let is_application = group.connections.is_some() && group.volumes.is_empty();
         let space = self.plan.identity().project();
         let seconds = start_timeout(group, None).to_string();
@@ -320,13 +334,13 @@ impl<'p> Pods<'p> {
             false => "released",
         };
         (is_application && self.has_new_template(group))
-            .then(|| quoted(&[function, &space, group.name.as_str(), &seconds]))
+            .then(|| shell_line(&[function, &space, group.name.as_str(), &seconds]))
     }
 
     /// Whether a group is an exporter that queries the members of one of these stores.
-    fn queries(&self, exporter: &Workload, stores: &[&Workload]) -> bool {
+    fn is_exporter_for(&self, exporter: &Workload, stores: &[&Workload]) -> bool {
         self.plan.scrapes.iter().any(|scrape| {
-            let ScrapeSubject::Probed { group, .. } = &scrape.about else {
+            let ScrapeSubject::Probed { group, .. } = &scrape.subject else {
                 return false;
             };
             scrape.group == exporter.name && stores.iter().any(|store| store.name == *group)
@@ -334,22 +348,31 @@ impl<'p> Pods<'p> {
     }
 
     /// The commands that change settings for all members of a group, before these get new pods and after.
-    fn settings(&self, group: &Workload) -> [BTreeSet<String>; 2] {
-        let sets = self.survey.of("StatefulSet", group.name.as_str());
-        let noted = sets.filter_map(|set| set["metadata"]["annotations"][self.due()].as_str());
-        let noted =
-            noted.flat_map(|noted| serde_json::from_str::<Vec<String>>(noted).unwrap_or_default());
-        let mut commands = [BTreeSet::new(), noted.collect()];
+    fn settings_commands(&self, group: &Workload) -> [BTreeSet<String>; 2] {
+        let sets = self
+            .survey
+            .group_objects("StatefulSet", group.name.as_str());
+        let annotated_commands = sets
+            .filter_map(|set| set["metadata"]["annotations"][self.pending_annotation()].as_str());
+        let annotated_commands = annotated_commands.flat_map(|annotated_commands| {
+            serde_json::from_str::<Vec<String>>(annotated_commands).unwrap_or_default()
+        });
+        let mut commands = [BTreeSet::new(), annotated_commands.collect()];
         let objects = Objects::between(self.changes(&manifest(group)));
-        for Steps { first, last, .. } in objects.automatic_steps(&self.impact(group)) {
+        for Steps {
+            first,
+            post_command,
+            ..
+        } in objects.automatic_steps(&self.impact(group))
+        {
             commands[0].extend(first);
-            commands[1].extend(last);
+            commands[1].extend(post_command);
         }
         commands
     }
 
     /// The lines that run commands in one member of a group, which is ready now.
-    fn inside(&self, group: &Workload, commands: &BTreeSet<String>) -> Vec<String> {
+    fn exec_in_member(&self, group: &Workload, commands: &BTreeSet<String>) -> Vec<String> {
         let member = group.members.iter().find(|one| self.is_ready(group, one));
         let lines = commands.iter().filter_map(|command| {
             let args = ["sh", "-c", command].map(str::to_owned);
@@ -359,13 +382,13 @@ impl<'p> Pods<'p> {
     }
 
     /// The annotation with the commands that are due at the end.
-    fn due(&self) -> String {
-        format!("{}/due", self.plan.identity().word())
+    fn pending_annotation(&self) -> String {
+        format!("{}/due", self.plan.identity().label_prefix())
     }
 
     /// Whether the members of a group are replaced here, and not by Kubernetes: they have data, and run with another template.
     fn is_replaced_by_rollout(&self, group: &Workload) -> bool {
-        !group.volumes.is_empty() && (self.is_held(group) || self.has_new_template(group))
+        !group.volumes.is_empty() && (self.is_update_paused(group) || self.has_new_template(group))
     }
 
     fn has_new_template(&self, group: &Workload) -> bool {
@@ -379,14 +402,18 @@ impl<'p> Pods<'p> {
     }
 
     /// Whether a rollout has told the StatefulSet of a group to wait.
-    fn is_held(&self, group: &Workload) -> bool {
-        let mut stateful_sets = self.survey.of("StatefulSet", group.name.as_str());
+    fn is_update_paused(&self, group: &Workload) -> bool {
+        let mut stateful_sets = self
+            .survey
+            .group_objects("StatefulSet", group.name.as_str());
         stateful_sets.any(|set| set["spec"]["updateStrategy"]["type"] == "OnDelete")
     }
 
     /// Whether an interrupted rollout has dealt with a member.
     fn is_done(&self, group: &Workload, member: &Member) -> bool {
-        let mut stateful_sets = self.survey.of("StatefulSet", group.name.as_str());
+        let mut stateful_sets = self
+            .survey
+            .group_objects("StatefulSet", group.name.as_str());
         let today = stateful_sets
             .next()
             .map(|set| &set["status"]["updateRevision"]);
@@ -400,32 +427,33 @@ impl<'p> Pods<'p> {
     }
 
     fn pod<'s>(&'s self, group: &'s Workload, member: &Member) -> Option<&'s Value> {
-        let mut pods = self.survey.of("Pod", group.name.as_str());
+        let mut pods = self.survey.group_objects("Pod", group.name.as_str());
         pods.find(|pod| {
-            K3s::member(self.plan, pod).is_some_and(|candidate| candidate.name == member.name)
+            K3s::member_of_pod(self.plan, pod)
+                .is_some_and(|candidate| candidate.name == member.name)
         })
     }
 
     /// The number of members that Kubernetes keeps of a group.
-    fn size(&self, group: &Workload) -> usize {
+    fn replica_count(&self, group: &Workload) -> usize {
         let own = ["Deployment", "StatefulSet"].into_iter();
-        let own = own.flat_map(|kind| self.survey.of(kind, group.name.as_str()));
+        let own = own.flat_map(|kind| self.survey.group_objects(kind, group.name.as_str()));
         let sizes = own.filter_map(|own| usize::try_from(own["spec"]["replicas"].as_u64()?).ok());
         sizes.sum()
     }
 
     /// The line that tells a StatefulSet to wait, or to replace its pods by itself again.
     fn update_strategy_command(&self, group: &Workload, waits: bool) -> String {
-        let [_, last] = self.settings(group);
-        let due = (waits && !last.is_empty()).then(|| json!(last).to_string());
+        let [_, last] = self.settings_commands(group);
+        let pending = (waits && !last.is_empty()).then(|| json!(last).to_string());
         let strategy = if waits { "OnDelete" } else { "RollingUpdate" };
         let patch = json!({
-            "metadata": {"annotations": {self.due(): due}},
+            "metadata": {"annotations": {self.pending_annotation(): pending}},
             "spec": {"updateStrategy": {"type": strategy, "rollingUpdate": null}},
         });
         let (space, patch) = (self.plan.identity().project(), patch.to_string());
         let name = group.name.as_str();
-        quoted(&[
+        shell_line(&[
             "kubectl",
             "-n",
             &space,
@@ -442,13 +470,13 @@ impl<'p> Pods<'p> {
     }
 
     /// The line that applies a manifest, if that changes anything.
-    fn apply(&self, path: &str) -> Option<String> {
-        (!self.changes(path).is_empty()).then(|| self.applied(path))
+    fn apply_if_changed(&self, path: &str) -> Option<String> {
+        (!self.changes(path).is_empty()).then(|| self.apply_command(path))
     }
 
-    fn applied(&self, path: &str) -> String {
+    fn apply_command(&self, path: &str) -> String {
         let path = format!("{}/k3s/{path}", self.plan.folder);
-        let files = applied_together(&self.compiled.tree, &path);
+        let files = manifest_bundle(&self.compiled.tree, &path);
         format!(
             "kubectl apply -f generated/{}",
             files.join(" -f generated/")

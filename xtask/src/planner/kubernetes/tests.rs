@@ -205,10 +205,10 @@ fn servers_leave_their_group_before_they_stop() {
 
 #[test]
 fn the_migration_of_a_moving_database_asks_its_members_first() {
-    let compiled = crate::fixture::moving_in();
+    let compiled = crate::fixture::move_in_cluster();
     let stages = stages_of(&compiled, |survey| {
         with_new_template(survey, "shop");
-        survey.migrating.push("shop".to_owned());
+        survey.migrating_services.push("shop".to_owned());
     });
     let mut notes = stages.iter().flat_map(|stage| &stage.notes);
     assert!(notes.any(|note| note.starts_with("outage: shop-1")));

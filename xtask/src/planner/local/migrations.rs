@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Kind, Member, Plan, Workload};
 use lurus_spec::targets::compose::ServiceKind;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 use lurus_spec::targets::local::Local;
 
 use super::CHECK_TIMING;
@@ -15,23 +15,31 @@ use crate::planner::migration::{self, Migrations};
 use crate::step::{Action, Stage};
 
 /// Whether a member is as described, and healthy or done.
-fn is_settled(states: &States, member: &Member) -> bool {
+fn is_up_to_date(states: &States, member: &Member) -> bool {
     let state = states.get(member.name.as_str());
     state.is_none_or(|state| state.problem.is_none() && !state.is_outdated)
 }
 
-pub(super) fn due<'p>(plan: &'p Plan, states: &States, is_skipped: bool) -> Migrations<'p> {
-    Migrations::due(plan, |workload| {
-        !is_skipped && !workload.members.iter().any(|one| is_settled(states, one))
+pub(super) fn pending_migrations<'p>(
+    plan: &'p Plan,
+    states: &States,
+    is_skipped: bool,
+) -> Migrations<'p> {
+    Migrations::find_pending(plan, |workload| {
+        !is_skipped
+            && !workload
+                .members
+                .iter()
+                .any(|one| is_up_to_date(states, one))
     })
 }
 
 /// Starts what a migration needs, and runs it. `file` is the compose file of the whole cluster.
 pub(super) fn stages(plan: &Plan, file: &str, states: &States, workload: &Workload) -> [Stage; 2] {
-    let stores = plan.before_migration(workload).into_iter();
+    let stores = plan.migration_prerequisites(workload).into_iter();
     let members = stores.flat_map(|own| own.members.iter().map(move |member| (own, member)));
     let members: Vec<(&Workload, &Member)> = members
-        .filter(|(_, member)| !is_settled(states, member))
+        .filter(|(_, member)| !is_up_to_date(states, member))
         .collect();
     let names = |are_tasks: bool| -> Vec<&str> {
         let members = members.iter();
@@ -40,7 +48,7 @@ pub(super) fn stages(plan: &Plan, file: &str, states: &States, workload: &Worklo
     };
     let (servers, tasks) = (names(false), names(true));
     let up = ["docker", "compose", "-f", file, "up", "-d", "--no-deps"];
-    let up = (!members.is_empty()).then(|| quoted(&[&up[..], &servers, &tasks].concat()));
+    let up = (!members.is_empty()).then(|| shell_line(&[&up[..], &servers, &tasks].concat()));
     let started = members.iter().filter(|(_, member)| {
         let state = states.get(member.name.as_str());
         state.is_some_and(|state| state.problem.is_some())
@@ -53,9 +61,9 @@ pub(super) fn stages(plan: &Plan, file: &str, states: &States, workload: &Worklo
         .chain(wait_ready(plan, "", &servers, &[ServiceKind::Server]))
         .chain(wait_ready(plan, "", &tasks, &[ServiceKind::Task]))
         .chain(checks);
-    let mut run = migration::guards(&Local, plan, workload);
-    let migrate = Local::migrate(file, workload);
-    run.push(migration::diagnosed(
+    let mut run = migration::guard_commands(&Local, plan, workload);
+    let migrate = Local::migration_command(file, workload);
+    run.push(migration::with_diagnostics(
         &Local,
         plan,
         workload,

@@ -2,12 +2,12 @@
 
 use lurus_spec::plan::{Kind, MemberAction, Plan};
 use lurus_spec::targets::Target as _;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 use lurus_spec::targets::local::Local;
 
-use super::{CHECK_TIMING, TIMEOUT};
+use super::{CHECK_TIMING, START_TIMEOUT};
 use crate::backend::checks::health_check;
-use crate::backend::runtime::{FIRST_UPTIME, LocalRuntime};
+use crate::backend::runtime::{FIRST_MIN_UPTIME, LocalRuntime};
 use crate::observe::drift::Finding;
 use crate::step::{Action, Stage, Step};
 
@@ -23,25 +23,25 @@ pub(crate) fn checks(plan: &Plan, timeout: Option<u64>) -> Vec<Stage> {
             members.filter(|(workload, _)| workload.component == start_step.component);
         lines.extend(
             component_members
-                .filter_map(|(workload, member)| runtime.serving(workload, member, timeout)),
+                .filter_map(|(workload, member)| runtime.wait_serving(workload, member, timeout)),
         );
         Step::new(Action::Healthy(start_step.component.to_string()), lines).into_stage()
     });
-    let stages = stages.chain([unchecked_services(plan, timeout)]);
+    let stages = stages.chain([watch_unchecked_services(plan, timeout)]);
     stages.filter(|stage| !stage.is_empty()).collect()
 }
 
 /// Watches the services that nothing asks. Docker restarts one that dies at its start, so a single look often finds it running.
-fn unchecked_services(plan: &Plan, timeout: Option<u64>) -> Stage {
+fn watch_unchecked_services(plan: &Plan, timeout: Option<u64>) -> Stage {
     let (runtime, project) = (LocalRuntime::new(plan), plan.identity().project());
     let [limit, uptime] =
-        [timeout.unwrap_or(TIMEOUT), FIRST_UPTIME].map(|seconds| seconds.to_string());
+        [timeout.unwrap_or(START_TIMEOUT), FIRST_MIN_UPTIME].map(|seconds| seconds.to_string());
     let steps = plan.workloads.iter().filter_map(|workload| {
         let member = workload.members.first()?;
         let is_service = workload.connections.is_some() && workload.kind == Kind::Service;
         let is_asked =
-            workload.health.is_some() || runtime.serving(workload, member, timeout).is_some();
-        let line = quoted(&[
+            workload.health.is_some() || runtime.wait_serving(workload, member, timeout).is_some();
+        let line = shell_line(&[
             "has_stayed_up",
             &limit,
             &project,
@@ -56,12 +56,12 @@ fn unchecked_services(plan: &Plan, timeout: Option<u64>) -> Stage {
 }
 
 /// The scheduled tasks whose first run `status` misses, because `local` has no scheduler.
-pub(crate) fn first_runs(plan: &Plan, findings: &[Finding]) -> Vec<Stage> {
+pub(crate) fn missing_first_runs(plan: &Plan, findings: &[Finding]) -> Vec<Stage> {
     let stages = plan.workloads.iter().filter_map(|task| {
         let missed = task.before_first_run.as_ref()?;
         let message = format!("{}: {missed}", task.component);
         findings.iter().find(|finding| finding.message == message)?;
-        let line = Local.command(plan, task.members.first()?, &MemberAction::Repeat)?;
+        let line = Local.command(plan, task.members.first()?, &MemberAction::Rerun)?;
         Some(Stage::single_step(
             Action::RunTask(task.name.to_string(), missed.to_string()),
             vec![line],

@@ -42,13 +42,13 @@ fn checked(on: On, answers: [&str; 3], unready: &[&str]) -> Result<Vec<Stage>, F
         ..HostState::of(name, facts)
     });
     let hosts: Vec<HostState> = hosts.collect();
-    let runtime = runtime::of(on, &plan);
+    let runtime = runtime::for_target(on, &plan);
     let maintenance = Maintenance {
         runtime: &*runtime,
         on,
         leaders: ["pg-1".to_owned()].into(),
         waivers: Waivers::default(),
-        updates: true,
+        installs_updates: true,
     };
     let running = runtime::MemberState {
         is_running: true,
@@ -67,7 +67,7 @@ fn checked(on: On, answers: [&str; 3], unready: &[&str]) -> Result<Vec<Stage>, F
     let mut chosen = Vec::from_iter(&hosts);
     if let Some(out) = hosts
         .iter()
-        .find(|host| host.out == Some(Purpose::Maintenance))
+        .find(|host| host.out_of_service == Some(DowntimePurpose::Maintenance))
     {
         chosen = vec![out];
     }
@@ -75,7 +75,7 @@ fn checked(on: On, answers: [&str; 3], unready: &[&str]) -> Result<Vec<Stage>, F
         &plan,
         on,
         state,
-        maintenance.reboots(&chosen),
+        maintenance.reboot_stages(&chosen),
         Waivers::default(),
     )?;
     Ok(checked.stages().to_vec())
@@ -106,7 +106,7 @@ fn hosts(steps: &[Step], prefix: &str) -> Vec<String> {
 
 /// Fails unless the first line or ID with each text comes after that with the text before it.
 #[track_caller]
-fn in_order(steps: &[Step], texts: &[&str]) {
+fn assert_in_order(steps: &[Step], texts: &[&str]) {
     let lines = steps
         .iter()
         .flat_map(|step| [step.action.id()].into_iter().chain(step.lines.clone()));
@@ -134,7 +134,7 @@ fn the_host_of_the_primary_is_last_and_checks_surround_each_host() {
 #[test]
 fn leaders_move_first_and_clients_stop_before_their_stores() {
     let stop = |member| format!("docker stop lurus-minimal-{member}-1");
-    in_order(
+    assert_in_order(
         &reboots(On::Hosts, [""; 3]),
         &[
             "move-primaries/node-2/pg",
@@ -157,7 +157,7 @@ fn leaders_move_first_and_clients_stop_before_their_stores() {
         "kubectl uncordon",
     ];
     let steps = reboots(On::K3s, [""; 3]);
-    in_order(&steps, &texts);
+    assert_in_order(&steps, &texts);
     // Other people's pods leave too, and keep their disruption budgets.
     let mut lines = steps.iter().flat_map(|step| &step.lines);
     assert!(lines.any(|line| line.starts_with("kubectl drain") && !line.contains("eviction")));
@@ -220,12 +220,12 @@ fn a_host_in_maintenance_stays_out_after_its_reboot() {
 fn containers_of_others_are_told_apart() {
     let answer = "\n==> neighbours 0\nown \nc lurus-minimal\nd other";
     let host = facts(&plan(On::Hosts), "node-1", answer);
-    assert_eq!(host.foreign, ["own", "d"]);
+    assert_eq!(host.unrelated_containers, ["own", "d"]);
 }
 
 #[test]
 fn updates_are_downloaded_first_and_installed_while_a_host_is_out() {
-    in_order(
+    assert_in_order(
         &reboots(On::Hosts, [""; 3]),
         &[
             "download-updates/node-1",

@@ -6,7 +6,7 @@ use lurus_spec::plan::automation::{AutomatedStep, Automation, Effect, MemberSele
 use lurus_spec::plan::{Member, MemberAction, Plan, Workload};
 
 use super::{
-    Procedure, is_of_clients, is_point_of_no_return, is_rollout, stops_members, stops_store,
+    Procedure, acts_on_clients, is_point_of_no_return, is_rollout, stops_members, stops_store,
 };
 use crate::observe::journal::Journal;
 use crate::observe::skipped_hosts;
@@ -17,7 +17,7 @@ use crate::system::target::On;
 /// The value with the hosts that were left out at the beginning. No parameter can have this name.
 const SKIPPED_HOSTS: &str = "left out";
 
-pub(super) fn note(values: &mut Values, without: &[String]) {
+pub(super) fn record_skipped_hosts(values: &mut Values, without: &[String]) {
     if !without.is_empty() {
         values.insert(SKIPPED_HOSTS.to_owned(), without.join(" "));
     }
@@ -30,17 +30,17 @@ pub(super) fn is_skippable(group: &Workload) -> bool {
 
 /// Whether a step is the new backup at the end of a restore. The data is back without it, and its host may have taken the backups along.
 pub(super) fn is_follow_up(plan: &Plan, automation: &Automation, step: &AutomatedStep) -> bool {
-    let is_job_of_another = |(_, name, act): &(_, _, MemberAction)| {
+    let is_job_of_another = |(_, name, action): &(_, _, MemberAction)| {
         let component = plan.member(name).map(|(group, _)| group.component.as_str());
-        matches!(act, MemberAction::Repeat) && component != Some(&automation.subject)
+        matches!(action, MemberAction::Rerun) && component != Some(&automation.subject)
     };
-    let acts = step.actions(&Values::new()).unwrap_or_default();
+    let actions = step.actions(&Values::new()).unwrap_or_default();
     automation.verb == "restore"
         && automation.steps.last() == Some(step)
         && step.effect == Effect::Change
         && automation.steps.iter().any(is_point_of_no_return)
-        && !acts.is_empty()
-        && acts.iter().all(is_job_of_another)
+        && !actions.is_empty()
+        && actions.iter().all(is_job_of_another)
 }
 
 fn is_replicated(group: &Workload) -> bool {
@@ -48,15 +48,19 @@ fn is_replicated(group: &Workload) -> bool {
 }
 
 /// The member that takes the steps of the named one. The choice lasts until the end, even if the host returns.
-pub(super) fn acting<'p>(group: &'p Workload, named: &'p Member, values: &Values) -> &'p Member {
-    let Some(left_out) = values.get(SKIPPED_HOSTS).filter(|_| is_replicated(group)) else {
+pub(super) fn acting_member<'p>(
+    group: &'p Workload,
+    named: &'p Member,
+    values: &Values,
+) -> &'p Member {
+    let Some(skipped) = values.get(SKIPPED_HOSTS).filter(|_| is_replicated(group)) else {
         return named;
     };
     let first = &group.members[0];
     match group
         .members
         .iter()
-        .find(|one| left_out.split(' ').all(|host| host != one.host.as_str()))
+        .find(|one| skipped.split(' ').all(|host| host != one.host.as_str()))
     {
         Some(stand_in) if named == first => stand_in,
         Some(stand_in) if named == stand_in => first,
@@ -66,12 +70,12 @@ pub(super) fn acting<'p>(group: &'p Workload, named: &'p Member, values: &Values
 
 impl Procedure<'_> {
     pub(super) fn skipped_hosts(&self) -> &[String] {
-        self.without.unwrap_or_default()
+        self.down_hosts.unwrap_or_default()
     }
 
     /// The hosts whose members take no part. Kubernetes also runs members on hosts that ssh does not reach.
-    pub(crate) fn down(&self) -> Vec<String> {
-        let absent = self.journals.absent.iter().map(|(host, _)| host);
+    pub(crate) fn unavailable_hosts(&self) -> Vec<String> {
+        let absent = self.journals.absent_hosts.iter().map(|(host, _)| host);
         match self.on {
             On::Hosts => absent.chain(self.skipped_hosts()).cloned().collect(),
             On::Local | On::K3s => Vec::new(),
@@ -79,12 +83,12 @@ impl Procedure<'_> {
     }
 
     pub(crate) fn is_down(&self, member: &Member) -> bool {
-        self.down().contains(&member.host.to_string())
+        self.unavailable_hosts().contains(&member.host.to_string())
     }
 
     /// Whether `--without` lets it go on while a host is down.
     pub(crate) fn has_workaround(&self) -> bool {
-        self.without.is_some() && self.on == On::Hosts && !self.sets_up_hosts()
+        self.down_hosts.is_some() && self.on == On::Hosts && !self.sets_up_hosts()
     }
 
     /// Whether the member with the restored data is left out while steps remain that rely on it.
@@ -101,7 +105,7 @@ impl Procedure<'_> {
             && !is_shared
             && stores.any(|group| {
                 self.skipped_hosts().contains(
-                    &acting(group, &group.members[0], &journal.values)
+                    &acting_member(group, &group.members[0], &journal.values)
                         .host
                         .to_string(),
                 )
@@ -138,7 +142,7 @@ impl Procedure<'_> {
             |step: &AutomatedStep| step.effect == Effect::StopClients && self.on == On::Hosts;
         for step in steps
             .iter()
-            .filter(|step| !is_of_clients(step) || stops_clients(step))
+            .filter(|step| !acts_on_clients(step) || stops_clients(step))
         {
             let may_skip =
                 stops_clients(step) || is_restored && is_follow_up(plan, self.automation, step);
@@ -152,23 +156,22 @@ impl Procedure<'_> {
             }
         }
         let is_spare = |host: &str| self.has_workaround() && named.get(host) != Some(&false);
-        let is_silent = journals.remote_hosts().is_empty();
+        let is_unresponsive = journals.remote_hosts().is_empty();
         let rolls_out = steps.iter().any(is_rollout);
-        let mut absent = journals.absent.clone();
+        let mut absent = journals.absent_hosts.clone();
         if self.has_workaround() {
-            let empty = journals
-                .remote_hosts()
-                .into_iter()
-                .filter(|host| !journals.deployed.contains(*host) && !journals.deployed.is_empty());
+            let empty = journals.remote_hosts().into_iter().filter(|host| {
+                !journals.deployed_hosts.contains(*host) && !journals.deployed_hosts.is_empty()
+            });
             absent.extend(empty.map(|host| (host.to_owned(), format!("{host} is empty"))));
         }
         absent.retain(|(host, _)| {
-            let is_left_out = self.skipped_hosts().contains(host) && is_spare(host);
-            is_silent || rolls_out || named.contains_key(host.as_str()) && !is_left_out
+            let is_skipped = self.skipped_hosts().contains(host) && is_spare(host);
+            is_unresponsive || rolls_out || named.contains_key(host.as_str()) && !is_skipped
         });
         let hosts = Vec::from_iter(absent.iter().map(|(host, _)| host.as_str()));
-        let advice = if is_silent {
-            self.on.other_target().trim().to_owned()
+        let advice = if is_unresponsive {
+            self.on.other_target_hint().trim().to_owned()
         } else if self.sets_up_hosts() {
             self.site_advice(steps).to_owned()
         } else if hosts.iter().all(|host| is_spare(host)) {
@@ -215,7 +218,7 @@ mod tests {
                 plan.workload(&group.parse().unwrap()).unwrap(),
                 Values::new(),
             );
-            note(
+            record_skipped_hosts(
                 &mut values,
                 &Vec::from_iter(without.iter().map(ToString::to_string)),
             );
@@ -223,7 +226,7 @@ mod tests {
                 group
                     .members
                     .iter()
-                    .map(|one| acting(group, one, &values).index),
+                    .map(|one| acting_member(group, one, &values).index),
             )
         };
         assert_eq!(acting("pg", &["node-1"]), [2, 1, 3]);

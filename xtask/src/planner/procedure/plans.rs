@@ -53,8 +53,8 @@ fn commands_and_outages() {
             id: String::new(),
             title: String::new(),
             command: "",
-            without: None,
-            file: Some("FILE".into()),
+            down_hosts: None,
+            stream_file: Some("FILE".into()),
         };
         for step in &automation.steps {
             stages.extend(
@@ -78,7 +78,7 @@ fn commands_and_outages() {
 fn services_are_stopped_while_the_data_is_switched() {
     let plan = &WITH_CACHE_BACKUPS.compiled[0].plans["hosts"];
     let running = BTreeSet::from_iter(plan.members().map(|(_, one)| one.name.to_string()));
-    let values = Values::from([(STOPPED_BEFORE.to_owned(), "web-2".to_owned())]);
+    let values = Values::from([(STOPPED_BEFORE_KEY.to_owned(), "web-2".to_owned())]);
     let (journals, mut switches) = (Journals::default(), 0);
     for (_, automation) in plan.automations() {
         let procedure = Procedure {
@@ -89,8 +89,8 @@ fn services_are_stopped_while_the_data_is_switched() {
             id: String::new(),
             title: String::new(),
             command: "",
-            without: None,
-            file: None,
+            down_hosts: None,
+            stream_file: None,
         };
         if !["restore", "copy-in"].contains(&automation.verb.as_str()) {
             continue;
@@ -100,9 +100,9 @@ fn services_are_stopped_while_the_data_is_switched() {
         for phase in procedure.outline(0, &values, &running).unwrap() {
             for effect in phase.plan.stages().iter().flat_map(Stage::effects) {
                 if effect.group == "web" && effect.kind == crate::step::EffectKind::Start {
-                    web.insert(effect.to.member);
+                    web.insert(effect.instance.member);
                 } else {
-                    web.remove(&effect.to.member);
+                    web.remove(&effect.instance.member);
                 }
             }
             let id = phase.step.map_or("", |step| &step.id);
@@ -140,23 +140,24 @@ fn a_scheduled_client_is_paused_and_its_run_is_ended() {
     let plan = &lurus_spec::compile_plans(&cluster).unwrap().plans["hosts"];
     let mut steps = plan.automations().flat_map(|(_, one)| &one.steps);
     let step = steps.find(|step| step.id == "stop-clients:pg").unwrap();
-    let acts = step.actions(&Values::new()).unwrap().into_iter();
-    let acts = Vec::from_iter(acts.map(|(_, name, act)| {
+    let actions = step.actions(&Values::new()).unwrap().into_iter();
+    let actions = Vec::from_iter(actions.map(|(_, name, action)| {
         let (group, member) = plan.member(&name).unwrap();
-        (group, member, act)
+        (group, member, action)
     }));
     let on = On::Hosts;
-    let lines = crate::backend::procedure::Lines { plan, on }.of(step, &acts);
+    let lines = crate::backend::procedure::Lines { plan, target: on }.of(step, &actions);
     let lines = lines.unwrap().join("\n");
     let (pause, end) = ("lurus-shop-report", "end_run node-1 lurus-shop-report");
     assert!(lines.find(end) > lines.find(pause), "{lines}");
 
     let on = On::K3s;
     let scheduled = Vec::from_iter(
-        acts.into_iter()
-            .filter(|(.., act)| *act == MemberAction::Pause),
+        actions
+            .into_iter()
+            .filter(|(.., action)| *action == MemberAction::Pause),
     );
-    let lines = crate::backend::procedure::Lines { plan, on }.of(step, &scheduled);
+    let lines = crate::backend::procedure::Lines { plan, target: on }.of(step, &scheduled);
     let lines = lines.unwrap().join("\n");
     assert!(lines.find("delete job") > lines.find("suspend"), "{lines}");
 }

@@ -29,7 +29,7 @@ pub(crate) struct Abandonment<'a> {
     /// The unfinished procedure, if it has to keep `rollout` from starting members.
     pub(crate) guard: Option<&'a Journal>,
     /// The earlier guards that are lifted.
-    pub(crate) lifted: Vec<&'a Journal>,
+    pub(crate) lifted_guards: Vec<&'a Journal>,
     pub(crate) message: String,
 }
 
@@ -38,7 +38,7 @@ impl<'a> Procedure<'a> {
     pub(crate) fn start(&self, mut values: Values, now: String) -> Result<Start, Failure> {
         self.ensure_unlocked()?;
         procedure::ensure_skipped_are_down(self.journals, self.skipped_hosts())?;
-        hosts_down::note(&mut values, self.skipped_hosts());
+        hosts_down::record_skipped_hosts(&mut values, self.skipped_hosts());
         let journal = Journal {
             began: now,
             id: self.id.clone(),
@@ -46,7 +46,7 @@ impl<'a> Procedure<'a> {
             command: self.command.to_owned(),
             values,
             steps: self.steps().iter().map(label).collect(),
-            records: records(self.plan, self.automation),
+            records: step_records(self.plan, self.automation),
             done: 0,
         };
         if let Some(unfinished) = &self.journals.unfinished {
@@ -69,7 +69,7 @@ impl<'a> Procedure<'a> {
         let is_repeated = unfinished.command == self.command;
         procedure::ensure_resumable(
             unfinished,
-            is_repeated || set_up.is_some() && unfinished.is_of(&self.id, &self.title),
+            is_repeated || set_up.is_some() && unfinished.is_run_of(&self.id, &self.title),
             match_journal(self.automation, unfinished).as_ref() == Some(self.automation),
         )?;
         if is_repeated {
@@ -84,7 +84,7 @@ impl<'a> Procedure<'a> {
         }
         let starts_over = self.has_lost_its_progress(&journal);
         if starts_over {
-            hosts_down::note(&mut journal.values, self.skipped_hosts());
+            hosts_down::record_skipped_hosts(&mut journal.values, self.skipped_hosts());
             journal.done = 0;
         }
         self.ensure_reachable(&self.steps()[journal.done..])?;
@@ -102,9 +102,9 @@ impl<'a> Procedure<'a> {
     }
 
     /// The abandoned runs whose guards are lifted once this one has overwritten their data.
-    pub(crate) fn supersedes(&self, journal: &Journal) -> Vec<&'a Journal> {
+    pub(crate) fn superseded_runs(&self, journal: &Journal) -> Vec<&'a Journal> {
         // With no step left, it may be the abandoned one itself, on a host that was down.
-        match self.overwrites(0) && journal.done < journal.steps.len() {
+        match self.overwrites_data(0) && journal.done < journal.steps.len() {
             true => self.abandoned_runs(&self.id, &self.title),
             false => Vec::new(),
         }
@@ -114,8 +114,8 @@ impl<'a> Procedure<'a> {
     pub(crate) fn abandon(&self, anyway: bool) -> Result<Abandonment<'a>, Failure> {
         self.ensure_unlocked()?;
         let Some(journal) = &self.journals.unfinished else {
-            let lifted = self.abandoned_runs(&self.id, &self.title);
-            let Some(earlier) = lifted.first() else {
+            let lifted_guards = self.abandoned_runs(&self.id, &self.title);
+            let Some(earlier) = lifted_guards.first() else {
                 let why = "no procedure is unfinished: leave `--abandon` out";
                 return Err(Failure::Usage(why.to_owned()));
             };
@@ -124,17 +124,17 @@ impl<'a> Procedure<'a> {
                 + "; `rollout` now starts the members with the data that they have";
             return Ok(Abandonment {
                 guard: None,
-                lifted,
+                lifted_guards,
                 message,
             });
         };
         let mut result = Abandonment {
             guard: None,
-            lifted: Vec::new(),
+            lifted_guards: Vec::new(),
             message: journal.summary() + "\nnothing was undone, and stopped members stay stopped",
         };
         if anyway {
-            result.lifted = self.abandoned_runs(&journal.id, &journal.title);
+            result.lifted_guards = self.abandoned_runs(&journal.id, &journal.title);
         } else if leaves_members_inconsistent(self.plan, journal) {
             result.guard = Some(journal);
             result.message += "; their data may be incomplete, \
@@ -145,7 +145,7 @@ impl<'a> Procedure<'a> {
 
     fn abandoned_runs(&self, id: &str, title: &str) -> Vec<&'a Journal> {
         let all = self.journals.abandoned.iter();
-        all.filter(|earlier| earlier.is_of(id, title)).collect()
+        all.filter(|earlier| earlier.is_run_of(id, title)).collect()
     }
 
     fn ensure_unlocked(&self) -> Result<(), Failure> {
@@ -162,8 +162,8 @@ impl<'a> Procedure<'a> {
 
 /// The procedure with the journal's steps; `None` if it lacks one of them, or the journal lacks one that matters.
 pub(crate) fn match_journal(automation: &Automation, journal: &Journal) -> Option<Automation> {
-    let mut fitted = automation.clone();
-    let mut unused = fitted.steps.split_off(first_step(automation));
+    let mut matched = automation.clone();
+    let mut unused = matched.steps.split_off(first_step(automation));
     for (index, title) in journal.steps.iter().enumerate() {
         let record = journal.records.get(index);
         let has_id = |step: &AutomatedStep| match record {
@@ -171,14 +171,15 @@ pub(crate) fn match_journal(automation: &Automation, journal: &Journal) -> Optio
             None => had_title(step, title),
         };
         // A step that declares no ID gets another one when its author corrects a command.
-        let has_title =
-            |step: &AutomatedStep| label(step) == *title || step.formerly.as_ref() == Some(title);
+        let has_title = |step: &AutomatedStep| {
+            label(step) == *title || step.legacy_title.as_ref() == Some(title)
+        };
         let found = unused.iter().position(has_id);
         let step = unused.remove(found.or_else(|| unused.iter().position(has_title))?);
         if record.is_some_and(|record| record.destroys != (step.effect == Effect::Destroy)) {
             return None;
         }
-        fitted.steps.push(step);
+        matched.steps.push(step);
     }
     // COMPAT(0.7.0): a restore that began without stopping the clients restarts them.
     if let Some(at) = unused
@@ -186,17 +187,17 @@ pub(crate) fn match_journal(automation: &Automation, journal: &Journal) -> Optio
         .position(|step| step.effect == Effect::StopClients)
     {
         unused.remove(at);
-        let starts = fitted
+        let starts = matched
             .steps
             .iter_mut()
             .filter(|step| step.effect == Effect::StartClients);
         starts.for_each(|step| step.effect = Effect::Restart);
     }
     let is_complete = !unused.iter().any(is_point_of_no_return);
-    (is_complete && journal.done <= journal.steps.len()).then_some(fitted)
+    (is_complete && journal.done <= journal.steps.len()).then_some(matched)
 }
 
-fn records(plan: &Plan, automation: &Automation) -> Vec<StepRecord> {
+fn step_records(plan: &Plan, automation: &Automation) -> Vec<StepRecord> {
     let steps = automation.steps[first_step(automation)..].iter();
     let records = steps.map(|step| StepRecord {
         id: step.id.clone(),
@@ -208,15 +209,17 @@ fn records(plan: &Plan, automation: &Automation) -> Vec<StepRecord> {
 
 /// Whether a restore may have come so far that its stopped members must not simply start again.
 fn leaves_members_inconsistent(plan: &Plan, journal: &Journal) -> bool {
-    let is_unfit = |records: &[StepRecord]| {
-        let Some((done, left)) = records.split_at_checked(journal.done) else {
+    let is_mismatched = |records: &[StepRecord]| {
+        let Some((done, remaining)) = records.split_at_checked(journal.done) else {
             return true;
         };
-        let mut begun = done.iter().chain(left.first().filter(|step| step.destroys));
-        left.iter().any(|step| step.destroys) && begun.any(|step| step.stops_store)
+        let mut started_steps = done
+            .iter()
+            .chain(remaining.first().filter(|step| step.destroys));
+        remaining.iter().any(|step| step.destroys) && started_steps.any(|step| step.stops_store)
     };
     if !journal.records.is_empty() {
-        return is_unfit(&journal.records);
+        return is_mismatched(&journal.records);
     }
     // COMPAT(0.5.0): only the procedure that fits the titles tells what the steps did.
     let all = plan.automations();
@@ -227,5 +230,7 @@ fn leaves_members_inconsistent(plan: &Plan, journal: &Journal) -> bool {
         let is_restore = journal.command.starts_with("cargo xtask restore ");
         return is_restore && journal.done != journal.steps.len();
     }
-    known.iter().any(|fitted| is_unfit(&records(plan, fitted)))
+    known
+        .iter()
+        .any(|matched| is_mismatched(&step_records(plan, matched)))
 }

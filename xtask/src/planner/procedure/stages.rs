@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use lurus_spec::plan::automation::{AutomatedStep, Effect, MemberSelector, Values};
 use lurus_spec::plan::{Kind, Member, MemberAction, Workload};
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
-use super::hosts_down::{acting, is_follow_up, is_skippable};
-use super::{Procedure, is_of_clients};
+use super::hosts_down::{acting_member, is_follow_up, is_skippable};
+use super::{Procedure, acts_on_clients};
 use crate::backend::checks::{CheckTiming, health_check};
 use crate::backend::procedure::{BoundAction, Lines, literal};
 use crate::backend::runtime;
@@ -16,14 +16,14 @@ use crate::observe::selectors::primary_test;
 use crate::observe::skipped_hosts::can_be_checked;
 use crate::planner::restart::RollingRestart;
 use crate::safety::Waivers;
-use crate::step::{Action, Reason, Restart, Stage, Step, StepKind, Subject};
+use crate::step::{Action, Restart, RestartReason, Stage, Step, StepKind, Subject};
 use crate::system::target::On;
 
 /// The time of a step grows with the data, so only the operator can tell a slow one from one that hangs.
 const STEP_TIMEOUT: u64 = 7 * 24 * 3600;
 
 /// The value with the instances that were stopped when the procedure began. No parameter can have this name.
-pub(crate) const STOPPED_BEFORE: &str = "stopped before";
+pub(crate) const STOPPED_BEFORE_KEY: &str = "stopped before";
 
 /// A member as a step names it.
 type NamedMember<'p> = (MemberSelector, &'p Workload, &'p Member);
@@ -31,18 +31,18 @@ type NamedMember<'p> = (MemberSelector, &'p Workload, &'p Member);
 /// What was observed just before a step.
 #[derive(Default)]
 pub(crate) struct StepObservation<'p> {
-    /// The member that was found for each of the step's [`picks`](Procedure::picks).
-    pub(crate) picked: Vec<(MemberSelector, &'p Member, Option<&'p Member>)>,
+    /// The member that was found for each of the step's [`member_selectors`](Procedure::member_selectors).
+    pub(crate) selected_members: Vec<(MemberSelector, &'p Member, Option<&'p Member>)>,
     /// For a rolling restart, the members that run.
     pub(crate) running: BTreeSet<String>,
     /// For a stream from another cluster, the line that sends it.
-    pub(crate) sender: Option<String>,
+    pub(crate) sender_command: Option<String>,
 }
 
 impl<'p> StepObservation<'p> {
     /// The named member, if nobody was asked.
-    fn pick(&self, pick: MemberSelector, named: &'p Member) -> Option<&'p Member> {
-        let mut all = self.picked.iter();
+    fn selected_member(&self, pick: MemberSelector, named: &'p Member) -> Option<&'p Member> {
+        let mut all = self.selected_members.iter();
         all.find(|(asked, member, _)| *asked == pick && *member == named)
             .map_or(Some(named), |(.., found)| *found)
     }
@@ -50,13 +50,14 @@ impl<'p> StepObservation<'p> {
 
 impl<'a> Procedure<'a> {
     /// The members that have to be found before this step is planned.
-    pub(crate) fn picks(
+    pub(crate) fn member_selectors(
         &self,
         step: &AutomatedStep,
         values: &Values,
     ) -> Result<Vec<NamedMember<'a>>, String> {
-        let (mut picks, acts): (Vec<_>, Vec<_>) = self.named(step, values)?.into_iter().unzip();
-        if acts.iter().all(|act| *act == MemberAction::Stop) {
+        let (mut picks, actions): (Vec<_>, Vec<_>) =
+            self.applicable_actions(step, values)?.into_iter().unzip();
+        if actions.iter().all(|action| *action == MemberAction::Stop) {
             let mut groups = Vec::from_iter(picks.iter().map(|(_, group, _)| *group));
             groups.retain(|group| primary_test(group).is_some());
             groups.dedup_by_key(|group| group.name.clone());
@@ -74,31 +75,34 @@ impl<'a> Procedure<'a> {
         &self,
         step: &AutomatedStep,
         values: &Values,
-        seen: &StepObservation<'a>,
+        observation: &StepObservation<'a>,
     ) -> Result<(Vec<Stage>, Option<String>), String> {
-        let acts = self.bind_actions(step, values, seen)?;
-        let left_out = |why: &str| Ok((Vec::new(), Some(format!("{why}: {}", step.title))));
+        let actions = self.bind_actions(step, values, observation)?;
+        let skipped = |why: &str| Ok((Vec::new(), Some(format!("{why}: {}", step.title))));
         if step.effect == Effect::Restart {
-            return Ok(self.restarts(&acts, &seen.running));
+            return Ok(self.restart_stages(&actions, &observation.running));
         }
         if is_follow_up(self.plan, self.automation, step)
-            && acts.iter().any(|(_, member, _)| self.is_down(member))
+            && actions.iter().any(|(_, member, _)| self.is_down(member))
         {
-            return left_out("skipped, because its host is down");
+            return skipped("skipped, because its host is down");
         }
-        let mut lines = self.lines(step, values, seen)?;
-        if step.effect == Effect::Healthy && lines.is_empty() && !self.down().is_empty() {
-            return left_out("not checked, because a host is down");
+        let mut lines = self.lines(step, values, observation)?;
+        if step.effect == Effect::Healthy
+            && lines.is_empty()
+            && !self.unavailable_hosts().is_empty()
+        {
+            return skipped("not checked, because a host is down");
         }
         if step.effect == Effect::Stream {
             let line = lines.join(" && ");
-            lines = vec![match (self.file, &seen.sender) {
-                (Some(file), _) => quoted(&["into_file", file.as_str(), &line]),
-                (None, Some(sender)) => quoted(&["piped", sender, &line]),
+            lines = vec![match (self.stream_file, &observation.sender_command) {
+                (Some(file), _) => shell_line(&["into_file", file.as_str(), &line]),
+                (None, Some(sender)) => shell_line(&["piped", sender, &line]),
                 (None, None) => return Err("only `copy` runs a step with a stream".to_owned()),
             }];
         }
-        let mut planned = Step::new(action(step, &acts), lines).allowing(STEP_TIMEOUT);
+        let mut planned = Step::new(action(step, &actions), lines).with_extra_time(STEP_TIMEOUT);
         // On Kubernetes, a repeated command attaches to the pod of the interrupted one.
         planned.is_attached = step.is_attached && self.on != On::K3s;
         let mut warning = None;
@@ -107,13 +111,13 @@ impl<'a> Procedure<'a> {
                 .actions(values)?
                 .into_iter()
                 .map(|(_, name, _)| name.to_string());
-            let left = Vec::from_iter(
-                all.filter(|name| acts.iter().all(|(_, one, _)| one.name.as_str() != name)),
+            let omitted = Vec::from_iter(
+                all.filter(|name| actions.iter().all(|(_, one, _)| one.name.as_str() != name)),
             );
-            warning = (!left.is_empty()).then(|| {
+            warning = (!omitted.is_empty()).then(|| {
                 format!(
                     "not started, because stopped before or unreachable: {}",
-                    abbreviate(&left)
+                    abbreviate(&omitted)
                 )
             });
         }
@@ -127,13 +131,13 @@ impl<'a> Procedure<'a> {
         values: &Values,
         running: &BTreeSet<String>,
     ) -> Vec<Stage> {
-        let mut acts = self
+        let mut actions = self
             .bind_actions(step, values, &StepObservation::default())
             .unwrap_or_default();
-        acts.retain(|(_, member, _)| !self.is_down(member));
+        actions.retain(|(_, member, _)| !self.is_down(member));
         match step.effect == Effect::Restart {
-            true => self.restarts(&acts, running).0,
-            false => vec![Stage::single_step(action(step, &acts), Vec::new())],
+            true => self.restart_stages(&actions, running).0,
+            false => vec![Stage::single_step(action(step, &actions), Vec::new())],
         }
     }
 
@@ -141,55 +145,57 @@ impl<'a> Procedure<'a> {
         &self,
         step: &AutomatedStep,
         values: &Values,
-        seen: &StepObservation<'a>,
+        observation: &StepObservation<'a>,
     ) -> Result<Vec<String>, String> {
-        let (plan, on) = (self.plan, self.on);
-        let acts = self.bind_actions(step, values, seen)?;
+        let (plan, target) = (self.plan, self.on);
+        let actions = self.bind_actions(step, values, observation)?;
         if step.effect != Effect::Healthy {
-            return Lines { plan, on }.of(step, &acts);
+            return Lines { plan, target }.of(step, &actions);
         }
-        let mut components = BTreeSet::from_iter(acts.iter().map(|(group, ..)| &group.component));
-        components.retain(|component| can_be_checked(plan, &self.down(), component));
-        let check = |component| health_check(on.target(), plan, component, CheckTiming::SETTLED);
+        let mut components =
+            BTreeSet::from_iter(actions.iter().map(|(group, ..)| &group.component));
+        components.retain(|component| can_be_checked(plan, &self.unavailable_hosts(), component));
+        let check =
+            |component| health_check(target.target(), plan, component, CheckTiming::SETTLED);
         Ok(components.into_iter().flat_map(check).collect())
     }
 
     /// The acts of a step, without those for members that are down and can be spared.
-    fn named(
+    fn applicable_actions(
         &self,
         step: &AutomatedStep,
         values: &Values,
     ) -> Result<Vec<(NamedMember<'a>, MemberAction)>, String> {
-        let mut acts = Vec::new();
-        for (pick, name, act) in step.actions(values)? {
+        let mut actions = Vec::new();
+        for (pick, name, action) in step.actions(values)? {
             let Some((group, member)) = self.plan.member(&name) else {
                 return Err(format!("the procedure names {name}, which is no member"));
             };
-            let member = acting(group, member, values);
+            let member = acting_member(group, member, values);
             let is_spared = if step.effect == Effect::Restart {
                 false
-            } else if is_of_clients(step) {
+            } else if acts_on_clients(step) {
                 self.is_down(member) || was_stopped(values, member)
             } else {
                 pick == MemberSelector::Named && self.is_down(member) && is_skippable(group)
             };
             if !is_spared {
-                acts.push(((pick, group, member), act));
+                actions.push(((pick, group, member), action));
             }
         }
-        Ok(acts)
+        Ok(actions)
     }
 
     fn bind_actions(
         &self,
         step: &AutomatedStep,
         values: &Values,
-        seen: &StepObservation<'a>,
+        observation: &StepObservation<'a>,
     ) -> Result<Vec<BoundAction<'a>>, String> {
-        let mut acts = Vec::new();
-        for ((pick, group, named), act) in self.named(step, values)? {
-            match (seen.pick(pick, named), act) {
-                (Some(member), act) => acts.push((group, member, act)),
+        let mut actions = Vec::new();
+        for ((pick, group, named), action) in self.applicable_actions(step, values)? {
+            match (observation.selected_member(pick, named), action) {
+                (Some(member), action) => actions.push((group, member, action)),
                 (None, _) if matches!(pick, MemberSelector::Running | MemberSelector::Stopped) => {}
                 (None, MemberAction::Run(words))
                     if !matches!(
@@ -197,7 +203,7 @@ impl<'a> Procedure<'a> {
                         MemberSelector::Primary | MemberSelector::RecoveryServer
                     ) =>
                 {
-                    acts.push((group, named, MemberAction::Instead(literal(&words))));
+                    actions.push((group, named, MemberAction::RunOneOff(literal(&words))));
                 }
                 (None, _) => {
                     let (group, cluster, on) = (&group.name, &self.plan.folder, self.on.name());
@@ -207,24 +213,28 @@ impl<'a> Procedure<'a> {
                 }
             }
         }
-        if acts.iter().all(|(_, _, act)| *act == MemberAction::Stop) {
+        if actions
+            .iter()
+            .all(|(_, _, action)| *action == MemberAction::Stop)
+        {
             // The primary stops last, or a replica would be promoted.
-            acts.sort_by_key(|&(group, member, _)| {
+            actions.sort_by_key(|&(group, member, _)| {
                 primary_test(group).is_some()
-                    && seen.pick(MemberSelector::Primary, &group.members[0]) == Some(member)
+                    && observation.selected_member(MemberSelector::Primary, &group.members[0])
+                        == Some(member)
             });
         }
-        Ok(acts)
+        Ok(actions)
     }
 
     /// The rolling restart of the instances of services among these members. One that somebody has stopped stays so.
-    fn restarts(
+    fn restart_stages(
         &self,
         members: &[BoundAction<'_>],
         running: &BTreeSet<String>,
     ) -> (Vec<Stage>, Option<String>) {
         let plan = self.plan;
-        let runtime = runtime::without(self.on, plan, &self.down());
+        let runtime = runtime::without_hosts(self.on, plan, &self.unavailable_hosts());
         let instances = members
             .iter()
             .filter(|(group, ..)| group.connections.is_some() && group.kind == Kind::Service);
@@ -237,7 +247,7 @@ impl<'a> Procedure<'a> {
             let own = own.map(|&&(workload, member, _)| Restart {
                 workload,
                 member,
-                reason: Reason::Requested,
+                reason: RestartReason::Requested,
                 is_running: true,
             });
             let rolling = RollingRestart {
@@ -263,7 +273,7 @@ impl<'a> Procedure<'a> {
 }
 
 fn was_stopped(values: &Values, member: &Member) -> bool {
-    let stopped = values.get(STOPPED_BEFORE);
+    let stopped = values.get(STOPPED_BEFORE_KEY);
     stopped.is_some_and(|names| names.split(' ').any(|name| name == member.name.as_str()))
 }
 
@@ -271,7 +281,7 @@ pub(crate) fn label(step: &AutomatedStep) -> String {
     Step::new(action(step, &[]), Vec::new()).label()
 }
 
-fn action(step: &AutomatedStep, acts: &[BoundAction<'_>]) -> Action {
+fn action(step: &AutomatedStep, actions: &[BoundAction<'_>]) -> Action {
     let kind = match step.effect {
         Effect::Check => StepKind::Check,
         Effect::Wait | Effect::Healthy => StepKind::Wait,
@@ -280,23 +290,23 @@ fn action(step: &AutomatedStep, acts: &[BoundAction<'_>]) -> Action {
         Effect::Change
         | Effect::StopClients
         | Effect::StartClients
-        | Effect::Trial
+        | Effect::Precaution
         | Effect::Stream
         | Effect::SetUp
         | Effect::Deploy
         | Effect::Scratch => StepKind::Change,
     };
     let (mut stops, mut starts) = (Vec::new(), Vec::new());
-    for (group, member, act) in acts {
+    for (group, member, action) in actions {
         let member = Subject::of(group, member);
         if matches!(
-            act,
-            MemberAction::Stop | MemberAction::Erase | MemberAction::Restart
+            action,
+            MemberAction::Stop | MemberAction::EraseVolumes | MemberAction::Restart
         ) {
             starts.retain(|started| *started != member);
             stops.push(member.clone());
         }
-        if matches!(act, MemberAction::Start | MemberAction::Restart) {
+        if matches!(action, MemberAction::Start | MemberAction::Restart) {
             starts.push(member);
         }
     }

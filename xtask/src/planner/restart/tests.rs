@@ -6,11 +6,15 @@ use crate::backend::runtime;
 use crate::fixture::minimal;
 use crate::observe::alerts::Alerts;
 use crate::safety::{Exception, State, check};
-use crate::step::{Reason, Step};
+use crate::step::{RestartReason, Step};
 use crate::system::target::On;
 
 const TARGETS: [On; 3] = [On::Hosts, On::K3s, On::Local];
-const REASONS: [Reason; 3] = [Reason::Changed, Reason::Secrets, Reason::Certificates];
+const REASONS: [RestartReason; 3] = [
+    RestartReason::Changed,
+    RestartReason::Secrets,
+    RestartReason::Certificates,
+];
 
 /// A restart of all members of a group.
 struct Case<'a> {
@@ -26,7 +30,7 @@ const PG: Case<'_> = Case {
 };
 
 impl Case<'_> {
-    fn stages(&self, compiled: &Compiled, on: On, reason: Reason) -> Vec<Stage> {
+    fn stages(&self, compiled: &Compiled, on: On, reason: RestartReason) -> Vec<Stage> {
         let plan = &compiled.plans[on.name()];
         let workload = plan.workload(&self.group.parse().unwrap()).unwrap();
         let members = workload.members.iter().map(|member| Restart {
@@ -36,13 +40,13 @@ impl Case<'_> {
             is_running: !self.down.contains(&member.name.as_str()),
         });
         let rolling = RollingRestart {
-            runtime: &*runtime::of(on, plan),
+            runtime: &*runtime::for_target(on, plan),
             component: &workload.component,
             leaders: &self.leaders.iter().map(ToString::to_string).collect(),
             waivers: Waivers::default(),
         };
         let runs = |_: &_, one: &Member| !self.down.contains(&one.name.as_str());
-        let mut state = State::running(plan, runs, rolling.leaders);
+        let mut state = State::assume_healthy(plan, runs, rolling.leaders);
         state.alerts = Some(Alerts::new(&["ask"], ""));
         let stages = rolling.stages(&members.collect::<Vec<_>>());
         let checked = check(plan, on, state, stages, Exception::Forecast.into());
@@ -91,7 +95,7 @@ fn members_that_are_down_start_first_and_catch_up_before_another_stops() {
         down: &["pg-2", "pg-3"],
         ..PG
     };
-    let stages = case.stages(minimal(), On::Hosts, Reason::Secrets);
+    let stages = case.stages(minimal(), On::Hosts, RestartReason::Secrets);
     assert_eq!(order(&stages), ["pg-2 pg-3", "check", "pg-1"]);
 }
 
@@ -102,14 +106,14 @@ fn two_members_of_a_group_on_one_host_never_restart_together() {
         leaders: &["redis-1", "redis-2", "redis-3"],
         ..PG
     };
-    let mut order = order(&case.stages(minimal(), On::Hosts, Reason::Changed));
+    let mut order = order(&case.stages(minimal(), On::Hosts, RestartReason::Changed));
     order.retain(|names| names != "check");
     assert_eq!(order, [5, 6, 4, 1, 2, 3].map(|at| format!("redis-{at}")));
 }
 
 #[test]
 fn with_expired_certificates_nobody_takes_over_or_is_waited_for() {
-    let stages = PG.stages(minimal(), On::Local, Reason::ExpiredCertificates);
+    let stages = PG.stages(minimal(), On::Local, RestartReason::ExpiredCertificates);
     let first = &stages[0].steps[0].lines;
     assert_eq!(*first, ["docker compose -p lurus-minimal restart pg-1"]);
 }
@@ -136,18 +140,18 @@ fn an_instance_is_drained_for_every_reason_and_only_a_release_is_rolled_back() {
             assert!(at(" drain ") < at("/proc/net/tcp"), "{lines:#?}");
             assert!(lines[at(" drain ")].contains(" 0 caddy-1"), "{lines:#?}");
             let restart = match reason {
-                Reason::Certificates => " restart gateway-1",
+                RestartReason::Certificates => " restart gateway-1",
                 _ => " up -d ",
             };
             assert!(at("/proc/net/tcp") < at(restart), "{lines:#?}");
             assert_eq!(at(" enable "), lines.len() - 1, "{lines:#?}");
             assert!(lines[at(" enable ")].contains(" 6 caddy-1"), "{lines:#?}");
-            let is_undone = matches!(on, On::Hosts) && reason == Reason::Changed;
+            let is_undone = matches!(on, On::Hosts) && reason == RestartReason::Changed;
             let mut restarts = stages.iter().filter(|stage| !stage.effects().is_empty());
             assert_eq!(!restarts.next_back().unwrap().undo.is_empty(), is_undone);
         }
     }
-    let store = PG.stages(compiled, On::Hosts, Reason::Changed);
+    let store = PG.stages(compiled, On::Hosts, RestartReason::Changed);
     assert!(store.iter().all(|stage| stage.undo.is_empty()));
 }
 
@@ -161,7 +165,7 @@ fn each_edge_reloads_once_to_drain_a_batch_and_once_to_end_that() {
         leaders: &[],
         ..PG
     };
-    let stages = web.stages(&description.compiled[0], On::Hosts, Reason::Changed);
+    let stages = web.stages(&description.compiled[0], On::Hosts, RestartReason::Changed);
     let ids = |steps: &[Step]| Vec::from_iter(steps.iter().map(|step| step.action.id())).join(" ");
     let batch = stages[..3].iter();
     let rollback = "roll-back/web-1 roll-back/web-2";
@@ -188,7 +192,7 @@ fn an_intended_master_leads_again_after_its_restart() {
         ..PG
     };
     for on in TARGETS {
-        let stages = case.stages(minimal(), on, Reason::Secrets);
+        let stages = case.stages(minimal(), on, RestartReason::Secrets);
         let steps = stages.iter().flat_map(|stage| &stage.steps);
         let back = steps.filter(|step| step.lines.concat().contains("has not become the master"));
         let back: Vec<_> = back.map(|step| step.action.id()).collect();

@@ -21,11 +21,11 @@ use crate::system::target::On;
 /// Whether a member may have loaded another certificate for TLS between members than the one of this clone.
 fn is_renewed(secrets: &HostSecrets, facts: &HostFacts, member: &Member) -> bool {
     let path = format!("{}/{}/{}", Tls::FOLDER, member.name, Content::CHAIN);
-    secrets.renews(facts, &path) || facts.marks.contains(&backup_name(member))
+    secrets.has_other_certificate(facts, &path) || facts.marks.contains(&backup_name(member))
 }
 
 /// The running members that get a new certificate, in the order in which they would try it; and whether the first has begun to.
-fn candidates<'a>(
+fn canary_candidates<'a>(
     plan: &'a Plan,
     holders: &'a [CertificateHolder<'a>],
     observed: &Observed,
@@ -35,7 +35,7 @@ fn candidates<'a>(
     candidates.retain(|&Canary { member, .. }| {
         let (host, name) = (member.host.as_str(), member.name.as_str());
         observed.hosts.get(host).is_some_and(|facts| {
-            facts.runs(name)
+            facts.is_running(name)
                 && facts.foreign_containers.is_empty()
                 && is_renewed(secrets.of(host), facts, member)
         })
@@ -51,14 +51,14 @@ fn candidates<'a>(
     (candidates, is_resumed)
 }
 
-/// Components with their checks, of which [`canary`] needs one that passes. A check that fails already says nothing about a certificate.
+/// Components with their checks, of which [`canary_stage`] needs one that passes. A check that fails already says nothing about a certificate.
 pub(crate) fn canary_checks(
     plan: &Plan,
     observed: &Observed,
     secrets: &LocalSecrets,
 ) -> Vec<(Name, Vec<String>)> {
     let holders = holders(&Hosts, plan);
-    let (candidates, is_resumed) = candidates(plan, &holders, observed, secrets);
+    let (candidates, is_resumed) = canary_candidates(plan, &holders, observed, secrets);
     let mut seen = BTreeSet::new();
     let checks = candidates.iter().filter_map(|canary| {
         let component = &canary.holder.workload.component;
@@ -68,9 +68,13 @@ pub(crate) fn canary_checks(
 }
 
 /// The stage in which one member tries its new certificate, before anything else changes.
-pub(super) fn canary(plan: &Plan, observed: &Observed, secrets: &LocalSecrets) -> Option<Stage> {
+pub(super) fn canary_stage(
+    plan: &Plan,
+    observed: &Observed,
+    secrets: &LocalSecrets,
+) -> Option<Stage> {
     let holders = holders(&Hosts, plan);
-    let (candidates, is_resumed) = candidates(plan, &holders, observed, secrets);
+    let (candidates, is_resumed) = canary_candidates(plan, &holders, observed, secrets);
     let is_healthy =
         |canary: &Canary<'_>| observed.healthy.contains(&canary.holder.workload.component);
     let canary = candidates
@@ -85,25 +89,29 @@ pub(super) fn canary(plan: &Plan, observed: &Observed, secrets: &LocalSecrets) -
 }
 
 /// What makes a running member use the certificates of this clone.
-pub(crate) fn renewals(
+pub(crate) fn renewal_actions(
     secrets: &HostSecrets,
     facts: &HostFacts,
     workload: &Workload,
     member: &Member,
 ) -> Vec<Cost> {
-    let provided = workload.provided.iter();
-    let provided = provided
-        .filter(|files| secrets.renews(facts, &format!("{}/{}", files.name, Content::CHAIN)));
-    let serves = workload.tls.iter().filter_map(|tls| tls.serves.as_ref());
+    let provided = workload.provided_files.iter();
+    let provided = provided.filter(|files| {
+        secrets.has_other_certificate(facts, &format!("{}/{}", files.name, Content::CHAIN))
+    });
+    let serves = workload
+        .tls
+        .iter()
+        .filter_map(|tls| tls.server_certificate.as_ref());
     let serves = serves.filter(|_| is_renewed(secrets, facts, member));
     let costs = provided
         .map(|files| &files.cost)
-        .chain(serves.map(|serves| &serves.renewal));
+        .chain(serves.map(|serves| &serves.renewal_cost));
     costs.cloned().collect()
 }
 
 /// By host, the lines that verify that running members serve their renewed certificates.
-pub(crate) fn verifications(
+pub(crate) fn verification_commands(
     plan: &Plan,
     hosts: &FactsByHost<'_>,
     secrets: &LocalSecrets,
@@ -113,7 +121,7 @@ pub(crate) fn verifications(
         for member in holder.members {
             let (host, name) = (member.host.as_str(), member.name.as_str());
             if let Some(facts) = hosts.get(host)
-                && facts.runs(name)
+                && facts.is_running(name)
                 && is_renewed(secrets.of(host), facts, member)
             {
                 let lines = all.entry(host.to_owned()).or_default();
@@ -150,12 +158,12 @@ mod tests {
         };
         let mut facts = HostFacts {
             certificates: certificates("old", "old"),
-            containers: ObservedContainer::read("1\tpgbouncer-1\trunning\tUp\ti\td\tf"),
+            containers: ObservedContainer::parse("1\tpgbouncer-1\trunning\tUp\ti\td\tf"),
             ..HostFacts::default()
         };
         let found = |secrets: HostSecrets| {
             (
-                renewals(&secrets, &facts, workload, member),
+                renewal_actions(&secrets, &facts, workload, member),
                 secrets.has_other_ca(&facts),
             )
         };
@@ -174,7 +182,7 @@ mod tests {
             observed
                 .healthy
                 .extend(checks.filter(|_| is_healthy).map(|(name, _)| name));
-            canary(plan, &observed, &secrets).is_some_and(|stage| !stage.undo.is_empty())
+            canary_stage(plan, &observed, &secrets).is_some_and(|stage| !stage.undo.is_empty())
         };
         assert!(goes_first(&facts, "new", true));
         assert!(!goes_first(&facts, "new", false) && !goes_first(&facts, "old", true));

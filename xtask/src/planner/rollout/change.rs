@@ -17,7 +17,7 @@ use super::member_lists::ListChange;
 use super::membership_steps::MembershipChange;
 use crate::changes::phases::{SetUp, Update, UpdateStep, Work};
 use crate::changes::relocated::relocations;
-use crate::changes::{Stale, forced_restarts, order};
+use crate::changes::{StaleMembers, forced_restarts, order};
 use crate::observe::departures::Departures;
 use crate::observe::former_hosts;
 use crate::observe::hosts::Observed;
@@ -32,37 +32,40 @@ pub(crate) struct Change<'p> {
     pub(crate) departures: Departures<'p>,
     pub(crate) lists: Vec<ListChange<'p>>,
     /// The notes on what the operator has waived.
-    pub(crate) waived: Vec<String>,
+    pub(crate) waiver_notes: Vec<String>,
     /// The hosts that get files.
     pub(crate) affected_hosts: BTreeSet<String>,
     /// The running members that restart.
     pub(crate) restarted: BTreeSet<String>,
     /// Those that are recreated although their containers are as described.
-    pub(crate) forced: BTreeSet<String>,
+    pub(crate) force_recreated: BTreeSet<String>,
     /// Those that an interrupted rollout has started.
     pub(crate) resumed: BTreeSet<String>,
     /// Those that have lost their data, in a group that runs.
-    pub(crate) blank: BTreeSet<String>,
+    pub(crate) empty_members: BTreeSet<String>,
     /// By component, the lines that load renewed certificates.
     pub(crate) reloads: BTreeMap<&'p Name, Vec<String>>,
     /// By member, the commands for its changed settings.
     pub(crate) settings: BTreeMap<String, BTreeSet<Steps>>,
     /// The description that the hosts were deployed with.
-    pub(crate) before: Record,
+    pub(crate) deployed_record: Record,
     /// Those that unfinished rollouts have installed. Their members may run, and proxies may have loaded their files.
-    pub(crate) attempts: Vec<Record>,
+    pub(crate) attempted_records: Vec<Record>,
 }
 
 impl Change<'_> {
     /// The hosts whose systems are set up.
-    pub(crate) fn set_ups(&self) -> BTreeSet<&str> {
+    pub(crate) fn hosts_to_set_up(&self) -> BTreeSet<&str> {
         let early = self.work.set_ups.iter().flat_map(|set_up| &set_up.hosts);
-        early.chain(&self.work.closed).map(String::as_str).collect()
+        early
+            .chain(&self.work.firewalls_to_close)
+            .map(String::as_str)
+            .collect()
     }
 
     /// All descriptions that the hosts may run with.
     pub(crate) fn previous_records(&self) -> impl Iterator<Item = &Record> + Clone {
-        self.attempts.iter().chain([&self.before])
+        self.attempted_records.iter().chain([&self.deployed_record])
     }
 
     fn joins(&self, member: &Member) -> bool {
@@ -76,38 +79,40 @@ impl Planner<'_> {
         observed: &Observed,
         differences: &Differences,
     ) -> Result<Change<'_>, Failure> {
-        let (hosts, place) = (&observed.by_name(), hosts_prefix(self.compiled));
+        let (hosts, prefix) = (&observed.by_name(), hosts_prefix(self.compiled));
         let Differences {
             comparison,
             compose,
-            manual,
+            manual_steps: manual,
             ..
         } = differences;
-        let manual = manual.iter().filter(|_| !self.needs_no_person);
+        let manual = manual.iter().filter(|_| !self.automates_manual_steps);
         let mut change = Change {
-            waived: admission::manual_steps(self.waivers, manual)?,
+            waiver_notes: admission::check_manual_steps(self.waivers, manual)?,
             departures: Departures::of(self.plan, &self.compiled.record, observed),
             lists: ListChange::all(self.plan, observed),
-            settings: differences.settings.clone(),
-            before: differences.before.clone(),
-            attempts: observed.attempted_settings(),
-            forced: forced_restarts(self.compiled, self.plan, compose, comparison)
+            settings: differences.settings_commands.clone(),
+            deployed_record: differences.deployed_record.clone(),
+            attempted_records: observed.attempted_settings(),
+            force_recreated: forced_restarts(self.compiled, self.plan, compose, comparison)
                 .into_iter()
                 .map(str::to_owned)
                 .collect(),
             ..Change::default()
         };
         let outages = ensure_serving(self.plan, observed, &change.departures, self.waivers)?;
-        change.waived.extend(outages);
-        self.force(hosts, &mut change);
-        change.forced.extend(self.unmigrated(hosts, differences));
+        change.waiver_notes.extend(outages);
+        self.find_forced_restarts(hosts, &mut change);
+        change
+            .force_recreated
+            .extend(self.unmigrated_instances(hosts, differences));
         let turnover = MembershipChange {
             plan: self.plan,
             observed,
             departures: &change.departures,
         };
-        change.forced.extend(turnover.tasks());
-        let (stale, done) = self.stale(observed, differences, &mut change);
+        change.force_recreated.extend(turnover.rerun_tasks());
+        let (stale, done) = self.stale_members(observed, differences, &mut change);
         let is_absent = |host: &str, member: &str| !hosts[host].has_container(member);
         change.work = order(
             self.compiled,
@@ -117,7 +122,7 @@ impl Planner<'_> {
             &stale,
             is_absent,
         );
-        admission::ensure_same_addresses(self.plan, &change.work.readdressed)?;
+        admission::ensure_same_addresses(self.plan, &change.work.readdressed_hosts)?;
         skip_finished_exchanges(&mut change, &done);
         let batches = change.work.batches.iter_mut();
         for batch in batches.filter(|batch| batch.update == Update::Restart) {
@@ -129,7 +134,7 @@ impl Planner<'_> {
                 change.restarted.extend(
                     members
                         .iter()
-                        .filter(|name| facts.is_some_and(|facts| facts.runs(name)))
+                        .filter(|name| facts.is_some_and(|facts| facts.is_running(name)))
                         .cloned(),
                 );
             }
@@ -138,28 +143,32 @@ impl Planner<'_> {
         let changed = comparison
             .diffs
             .iter()
-            .filter_map(|diff| Some(diff.path.as_str().strip_prefix(&place)?.split_once('/')?.0));
+            .filter_map(|diff| Some(diff.path.as_str().strip_prefix(&prefix)?.split_once('/')?.0));
         let unsettled = hosts.iter().filter(|(_, facts)| {
             facts.was_interrupted() || facts.has_missed_rotation || !facts.drift.is_empty()
         });
-        let concerned = changed
+        let affected = changed
             .chain(unsettled.map(|(host, _)| *host))
             .chain(self.with_outdated_placement(observed));
         change
             .affected_hosts
-            .extend(concerned.map(str::to_owned).chain(stale.keys().cloned()));
+            .extend(affected.map(str::to_owned).chain(stale.keys().cloned()));
         change
             .affected_hosts
             .retain(|host| hosts.contains_key(host.as_str()));
         change
             .resumed
-            .extend(self.started_before(hosts, &stale, &mut change.work.batches));
+            .extend(self.previously_started(hosts, &stale, &mut change.work.batches));
         repair_systems(hosts, &mut change);
         Ok(change)
     }
 
     /// The instances that another tool has started without their migration. It runs before they restart.
-    fn unmigrated(&self, hosts: &FactsByHost<'_>, differences: &Differences) -> Vec<String> {
+    fn unmigrated_instances(
+        &self,
+        hosts: &FactsByHost<'_>,
+        differences: &Differences,
+    ) -> Vec<String> {
         let services = self.plan.migrations().filter(|(service, _)| {
             let mut unfinished = differences.unfinished.iter();
             !self.skips_migrations
@@ -173,13 +182,13 @@ impl Planner<'_> {
     }
 
     /// Finds the members that have to restart or reload for another reason than their files.
-    fn force<'p>(&'p self, hosts: &FactsByHost<'_>, change: &mut Change<'p>) {
-        let blank = self
+    fn find_forced_restarts<'p>(&'p self, hosts: &FactsByHost<'_>, change: &mut Change<'p>) {
+        let empty_members = self
             .plan
             .members()
-            .filter(|(group, one)| empty_members::is_blank(hosts, group, one));
+            .filter(|(group, one)| empty_members::is_empty_member(hosts, group, one));
         let healing: BTreeSet<&Name>;
-        (healing, change.blank) = blank
+        (healing, change.empty_members) = empty_members
             .map(|(group, one)| (&group.component, one.name.to_string()))
             .unzip();
         for (workload, member) in self.plan.members() {
@@ -197,11 +206,12 @@ impl Planner<'_> {
             let mut is_forced = heals
                 || has_old_ca
                 || facts.foreign_containers.contains(name)
-                || settings.any(|steps| steps.renews);
-            let renewals = certificates::renewals(self.secrets.of(host), facts, workload, member);
+                || settings.any(|steps| steps.needs_restart);
+            let renewals =
+                certificates::renewal_actions(self.secrets.of(host), facts, workload, member);
             for cost in renewals
                 .into_iter()
-                .filter(|_| facts.runs(name) && !has_old_ca)
+                .filter(|_| facts.is_running(name) && !has_old_ca)
             {
                 change.affected_hosts.insert(host.to_owned());
                 if let Cost::Reload(how) = &cost {
@@ -214,20 +224,22 @@ impl Planner<'_> {
                     is_forced |= cost != Cost::Nothing;
                 }
             }
-            change.forced.extend(is_forced.then(|| name.to_owned()));
+            change
+                .force_recreated
+                .extend(is_forced.then(|| name.to_owned()));
         }
     }
 
     /// The members that do not run as today's files say, and those that an interrupted rollout has brought to them.
-    fn stale(
+    fn stale_members(
         &self,
         observed: &Observed,
         differences: &Differences,
         change: &mut Change<'_>,
-    ) -> (Stale, BTreeSet<String>) {
+    ) -> (StaleMembers, BTreeSet<String>) {
         let (hosts, described) = (&observed.hosts, &differences.unfinished);
-        let new_secrets = self.secrets.renewed(self.plan, hosts);
-        let (mut stale, mut done) = (Stale::new(), BTreeSet::new());
+        let new_secrets = self.secrets.affected_members(self.plan, hosts);
+        let (mut stale, mut done) = (StaleMembers::new(), BTreeSet::new());
         for (workload, member) in self.plan.members() {
             let (host, name) = (member.host.as_str(), member.name.as_str());
             let Some(facts) = hosts.get(host) else {
@@ -239,26 +251,31 @@ impl Planner<'_> {
                     .get(host)
                     .map_or((false, false), |(file, was_other)| {
                         (
-                            file.services.get(name) != facts.described.services.get(name),
+                            file.services.get(name) != facts.described_services.services.get(name),
                             *was_other,
                         )
                     });
             // Compose would leave a container from before that rollout alone, although its program has reloaded files since.
             if is_other && workload.connections.is_none() && !workload.config.is_empty() {
-                change.forced.insert(name.to_owned());
+                change.force_recreated.insert(name.to_owned());
             }
             let has_new_secret = new_secrets.contains_key(name);
             change
                 .affected_hosts
                 .extend(has_new_secret.then(|| host.to_owned()));
-            let is_renewed = facts.renewed.contains(name) && !was_other;
+            let is_renewed = facts.recreated_members.contains(name) && !was_other;
             // The container of a task with dependencies does not show which of the two definitions it was made from.
-            let may_be_old = facts.described.services.get(name).is_some_and(|service| {
-                !service.needs().is_empty() && facts.before.services.get(name) != Some(service)
-            });
+            let may_be_old = facts
+                .described_services
+                .services
+                .get(name)
+                .is_some_and(|service| {
+                    !service.dependencies().is_empty()
+                        && facts.running_services.services.get(name) != Some(service)
+                });
             let waits = has_new_secret
                 || change.joins(member)
-                || (change.forced.contains(name) || may_be_old) && !is_renewed;
+                || (change.force_recreated.contains(name) || may_be_old) && !is_renewed;
             if !matches!(workload.kind, Kind::Scheduled(_))
                 && (waits || is_other || !facts.is_as_described(name))
             {
@@ -287,7 +304,7 @@ impl Planner<'_> {
                 .workloads
                 .iter()
                 .filter(|group| !group.volumes.is_empty());
-            stores.any(|group| before.members_of(group) > now.members_of(group))
+            stores.any(|group| before.member_count(group) > now.member_count(group))
                 || !relocations(plan, &before, now).is_empty()
                 || !former_hosts::find(plan, now, &observed.hosts, [*settings]).is_empty()
         });
@@ -300,24 +317,24 @@ impl Planner<'_> {
 
     /// The members that an interrupted rollout has started although their files do not say so: at a first start, or by force. Their
     /// components get a turn, so that they are checked.
-    fn started_before<'p>(
+    fn previously_started<'p>(
         &'p self,
         hosts: &FactsByHost<'_>,
-        stale: &Stale,
+        stale: &StaleMembers,
         batches: &mut Vec<UpdateStep<'p>>,
     ) -> BTreeSet<String> {
         let left = self.plan.members().filter(|(workload, member)| {
             let (host, name) = (member.host.as_str(), member.name.as_str());
-            let was_started = hosts
-                .get(host)
-                .is_some_and(|facts| facts.marks.contains("first") || facts.renewed.contains(name));
+            let was_started = hosts.get(host).is_some_and(|facts| {
+                facts.marks.contains("first") || facts.recreated_members.contains(name)
+            });
             let starts = stale.get(host).is_some_and(|stale| stale.contains(name));
             was_started && !starts && !matches!(workload.kind, Kind::Scheduled(_))
         });
         let (components, members): (BTreeSet<&Name>, _) = left
             .map(|(group, one)| (&group.component, one.name.to_string()))
             .unzip();
-        let place = |component: &Name| {
+        let position = |component: &Name| {
             self.plan
                 .order
                 .iter()
@@ -328,7 +345,8 @@ impl Planner<'_> {
                 .iter()
                 .any(|turn| turn.is(Update::Restart, component))
             {
-                let is_later = |turn: &UpdateStep<'_>| place(turn.component) > place(component);
+                let is_later =
+                    |turn: &UpdateStep<'_>| position(turn.component) > position(component);
                 let at = batches.iter().position(is_later).unwrap_or(batches.len());
                 batches.insert(at, UpdateStep::new(component, Update::Restart));
             }
@@ -360,7 +378,7 @@ fn skip_finished_exchanges(change: &mut Change<'_>, done: &BTreeSet<String>) {
 
 /// Adds the set-up of hosts whose systems have drifted.
 fn repair_systems(hosts: &FactsByHost<'_>, change: &mut Change<'_>) {
-    let planned = change.set_ups();
+    let planned = change.hosts_to_set_up();
     let drifted = hosts.iter().filter(|(host, facts)| {
         (!facts.drift.is_empty() || facts.marks.contains("pending")) && !planned.contains(**host)
     });

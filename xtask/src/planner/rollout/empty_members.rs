@@ -6,7 +6,11 @@ use super::FactsByHost;
 
 /// Whether a member has neither a container nor data, while most of its group runs: its host has been replaced. So has one whose
 /// joining was interrupted.
-pub(crate) fn is_blank(hosts: &FactsByHost<'_>, workload: &Workload, member: &Member) -> bool {
+pub(crate) fn is_empty_member(
+    hosts: &FactsByHost<'_>,
+    workload: &Workload,
+    member: &Member,
+) -> bool {
     let Some(facts) = hosts.get(member.host.as_str()) else {
         return false;
     };
@@ -19,22 +23,22 @@ pub(crate) fn is_blank(hosts: &FactsByHost<'_>, workload: &Workload, member: &Me
         .any(|made| made.container.service == name);
     let running = workload.members.iter().filter(|other| runs(hosts, other));
     // A Docker that does not answer lists no volumes either.
-    let is_known = facts.has_docker || facts.described.services.is_empty();
+    let is_known = facts.has_docker || facts.described_services.services.is_empty();
     is_known
         && !workload.volumes.is_empty()
         && !has_container
-        && (!has_data || facts.marks.contains(&joining(name)))
+        && (!has_data || facts.marks.contains(&joining_mark(name)))
         && running.count() * 2 > workload.members.len()
 }
 
 /// The mark that a host has while this member joins its group.
-pub(crate) fn joining(member: &str) -> String {
+pub(crate) fn joining_mark(member: &str) -> String {
     format!("joining.{member}")
 }
 
 pub(crate) fn runs(hosts: &FactsByHost<'_>, member: &Member) -> bool {
     let facts = hosts.get(member.host.as_str());
-    facts.is_some_and(|facts| facts.runs(member.name.as_str()))
+    facts.is_some_and(|facts| facts.is_running(member.name.as_str()))
 }
 
 #[cfg(test)]
@@ -54,19 +58,19 @@ mod tests {
         let plan = plan();
         let (workload, member) = plan.member(&"etcd-1".parse().unwrap()).unwrap();
         let running = |name: &str| HostFacts {
-            containers: ObservedContainer::read(&format!("1\t{name}\trunning\tUp\ti\td\tf")),
+            containers: ObservedContainer::parse(&format!("1\t{name}\trunning\tUp\ti\td\tf")),
             ..HostFacts::default()
         };
         let (second, third, off) = (running("etcd-2"), running("etcd-3"), HostFacts::default());
         let blank = |own: &HostFacts, third: &HostFacts| {
             let hosts = [("node-1", own), ("node-2", &second), ("node-3", third)];
-            is_blank(&hosts.into(), workload, member)
+            is_empty_member(&hosts.into(), workload, member)
         };
         let mut own = HostFacts::default();
         assert!(blank(&own, &third));
         let file = "services: {etcd-1: {image: i}}";
         let without_docker = HostFacts {
-            described: ComposeFile::read(file).unwrap().into(),
+            described_services: ComposeFile::parse(file).unwrap().into(),
             ..HostFacts::default()
         };
         assert!(!blank(&without_docker, &third));
@@ -75,7 +79,7 @@ mod tests {
         own.volumes
             .insert(Workload::volume(member, &workload.volumes[0]));
         assert!(!blank(&own, &third));
-        own.marks.insert(joining("etcd-1"));
+        own.marks.insert(joining_mark("etcd-1"));
         assert!(blank(&own, &third));
     }
 }

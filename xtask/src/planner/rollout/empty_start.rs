@@ -8,12 +8,12 @@ use lurus_spec::literal::Name;
 use lurus_spec::plan::automation::{Effect, Values};
 use lurus_spec::plan::{Kind, Member, MemberAction, Plan, Workload};
 use lurus_spec::targets::Target as _;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
-use super::{Extent, Planner};
+use super::{Planner, RolloutExtent};
 use crate::backend::runtime::restart_time;
 use crate::observe::hosts::Observed;
-use crate::observe::journal::{ENDED, Journal, Journals};
+use crate::observe::journal::{ENDED_FILE, Journal, Journals};
 use crate::step::{Action, Stage, Step, Subject};
 use crate::system::target::On;
 
@@ -24,13 +24,13 @@ pub(super) struct EmptyStart<'p> {
     clients: Vec<(&'p Workload, &'p Member)>,
     guard: Journal,
     /// The lines that leave the guard on the hosts.
-    lines: Vec<String>,
+    guard_commands: Vec<String>,
 }
 
 impl<'p> Planner<'p> {
     /// Those of this rollout, and those of an earlier one that still wait for their restores.
     pub(super) fn empty_starts(&self, observed: &Observed) -> Vec<EmptyStart<'p>> {
-        if !self.starts_empty || self.extent != Extent::Full {
+        if !self.starts_empty || self.extent != RolloutExtent::Full {
             return Vec::new();
         }
         // The admission has refused journals that cannot be read.
@@ -56,14 +56,14 @@ impl<'p> EmptyStart<'p> {
                 steps.find(|step| step.effect == Effect::StopClients)?,
             ))
         })?;
-        let acts = stop.actions(&Values::new()).ok()?;
-        let clients = Vec::from_iter(acts.iter().filter_map(|(_, name, _)| plan.member(name)));
+        let actions = stop.actions(&Values::new()).ok()?;
+        let clients = Vec::from_iter(actions.iter().filter_map(|(_, name, _)| plan.member(name)));
         let names = Vec::from_iter(clients.iter().map(|(_, one)| one.name.as_str()));
 
         // A lifted guard stays lifted, so each needs another beginning, and a planner has no clock.
         let is_new = |began: &String| {
             let mut hosts = observed.hosts.values();
-            hosts.all(|facts| !facts.note(ENDED).contains(began))
+            hosts.all(|facts| !facts.mark_text(ENDED_FILE).contains(began))
         };
         let mut all = (1..u32::MAX).map(|number| format!("empty start {number} of {store}"));
         let began = all.find(is_new)?;
@@ -71,14 +71,14 @@ impl<'p> EmptyStart<'p> {
         let earlier = earlier.find(|guard| guard.empty_store() == Some(store));
         let began = earlier.map_or(began, |guard| guard.began.clone());
         let guard = Journal::empty_start(plan.folder.as_str(), store, &names, began);
-        let print = quoted(&["printf", r"%s\n", &guard.json()]);
+        let print = shell_line(&["printf", r"%s\n", &guard.json()]);
         let hosts = journals.hosts.iter();
         let lines = hosts.map(|host| format!("{print} | {}", journals.line(host, "abandon")));
         Some(Self {
             store: store.parse().ok()?,
             backup_component,
             clients,
-            lines: lines.collect(),
+            guard_commands: lines.collect(),
             guard,
         })
     }
@@ -86,7 +86,7 @@ impl<'p> EmptyStart<'p> {
     pub(super) fn stages(&self, plan: &Plan, observed: &Observed) -> [Stage; 2] {
         let store = self.store.to_string();
         let action = Action::AwaitRestore(store.clone(), self.guard.json());
-        let mut guard = Stage::single_step(action, self.lines.clone());
+        let mut guard = Stage::single_step(action, self.guard_commands.clone());
         guard.notes.push(format!(
             "this rollout starts only what the restore needs: then run `{}`, and roll out again",
             self.guard.command
@@ -95,23 +95,26 @@ impl<'p> EmptyStart<'p> {
         let (mut stopped, mut lines) = (Vec::new(), Vec::new());
         for &(group, member) in &self.clients {
             let host = member.host.as_str();
-            if group.kind == Kind::Service && observed.runs(member) {
+            if group.kind == Kind::Service && observed.is_running(member) {
                 stopped.push(Subject::of(group, member));
                 lines.extend(Hosts.command(plan, member, &MemberAction::Stop));
             } else if matches!(group.kind, Kind::Scheduled(_)) && observed.hosts.contains_key(host)
             {
-                lines.extend(Hosts::hold_timers_of(plan, host, [member].into_iter()));
+                lines.extend(Hosts::stop_timers_of(plan, host, [member].into_iter()));
             }
         }
         let groups = self.clients.iter();
         let time = groups.map(|(group, _)| restart_time(group, None)).sum();
-        let stop = Step::new(Action::StopClients(store, stopped), lines).allowing(time);
+        let stop = Step::new(Action::StopClients(store, stopped), lines).with_extra_time(time);
         [guard, stop.into_stage()]
     }
 }
 
 /// The components that the restores need: the stores, their backups, and what these start after, except the services of the stores.
-pub(super) fn needed<'p>(plan: &'p Plan, starts: &[EmptyStart<'p>]) -> BTreeSet<&'p Name> {
+pub(super) fn required_components<'p>(
+    plan: &'p Plan,
+    starts: &[EmptyStart<'p>],
+) -> BTreeSet<&'p Name> {
     let mut needed = BTreeSet::new();
     for start_step in plan.order.iter().rev() {
         let name = &start_step.component;

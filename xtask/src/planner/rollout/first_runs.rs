@@ -2,13 +2,13 @@
 
 use lurus_spec::plan::{Kind, MemberAction, Plan, Workload};
 use lurus_spec::targets::Target as _;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
 use crate::observe::hosts::Observed;
 use crate::step::{Action, Stage, Step};
 
 /// Adds them before the last stage, so that a first rollout which fails there resumes with them.
-pub(crate) fn add(plan: &Plan, observed: &Observed, stages: &mut Vec<Stage>) {
+pub(crate) fn add_first_runs(plan: &Plan, observed: &Observed, stages: &mut Vec<Stage>) {
     let Some(last) = stages.pop() else { return };
     let is_resumed = observed
         .hosts
@@ -18,11 +18,11 @@ pub(crate) fn add(plan: &Plan, observed: &Observed, stages: &mut Vec<Stage>) {
         let mut started = stages.iter().flat_map(|stage| &stage.restarts);
         started.any(|name| task.members.iter().any(|member| member.name == *name))
     };
-    let due = plan
+    let pending_tasks = plan
         .workloads
         .iter()
         .filter(|task| is_resumed || is_started(task));
-    let runs = Vec::from_iter(due.filter_map(|task| first_run(plan, task)));
+    let runs = Vec::from_iter(pending_tasks.filter_map(|task| first_run(plan, task)));
     stages.extend(runs);
     stages.push(last);
 }
@@ -36,13 +36,13 @@ fn first_run(plan: &Plan, task: &Workload) -> Option<Stage> {
     let Kind::Scheduled(runs) = &task.kind else {
         return None;
     };
-    let comparison = plan.comparisons.get(&task.component)?.first()?;
+    let comparison = plan.drift_checks.get(&task.component)?.first()?;
     let (_, asked) = plan.member(comparison.members.first()?)?;
     let compare = Hosts.command(plan, asked, &MemberAction::Run(comparison.command.clone()))?;
-    let run = Hosts.command(plan, task.members.first()?, &MemberAction::Repeat)?;
+    let run = Hosts.command(plan, task.members.first()?, &MemberAction::Rerun)?;
     let step = Step::new(
         Action::FirstRun(task.name.to_string(), missed.to_string()),
-        vec![quoted(&["if_prints", missed, &compare, &run])],
+        vec![shell_line(&["if_prints", missed, &compare, &run])],
     );
-    Some(step.allowing(runs.timeout.as_secs()).into_stage())
+    Some(step.with_extra_time(runs.timeout.as_secs()).into_stage())
 }

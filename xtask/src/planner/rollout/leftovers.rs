@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Member, Workload};
 use lurus_spec::settings::{NAME, Record};
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
 use super::Planner;
 use super::change::Change;
@@ -18,7 +18,9 @@ use crate::system::remote::Root;
 
 impl Planner<'_> {
     pub(super) fn is_skipped(&self, member: &Member) -> bool {
-        self.without.iter().any(|host| host == member.host.as_str())
+        self.down_hosts
+            .iter()
+            .any(|host| host == member.host.as_str())
     }
 
     /// Takes out the instances that miss a release, and those that are in `drained` already.
@@ -38,7 +40,7 @@ impl Planner<'_> {
             &Hosts,
             self.plan,
             &Vec::from_iter(behind.map(|(_, one)| one)),
-            self.without,
+            self.down_hosts,
         )
     }
 
@@ -70,13 +72,13 @@ impl Planner<'_> {
                 .is_none_or(|(_, one)| !self.is_skipped(one))
         });
         let members = servers.iter().filter_map(|name| self.plan.member(name));
-        let ready =
-            members.filter_map(|(group, one)| wait_serving(self.plan, group, one, self.timeout));
+        let ready = members
+            .filter_map(|(group, one)| wait_serving(self.plan, group, one, self.readiness_timeout));
         let lines = ready.chain(drain::undrain_by_name(
             &Hosts,
             self.plan,
             &servers,
-            self.without,
+            self.down_hosts,
         ));
         let names = Vec::from_iter(servers.iter().map(Name::to_string));
         Stage::single_step(Action::EndDrain(names), lines.collect())
@@ -98,7 +100,7 @@ impl Planner<'_> {
                 && facts.settings.iter().any(|text| outdated.contains(text))
         });
         let (state, home) = (Hosts::state_folder(self.plan), Hosts::folder(self.plan));
-        let pack = quoted(&[
+        let pack = shell_line(&[
             "tar",
             "-cf",
             "-",
@@ -110,20 +112,20 @@ impl Planner<'_> {
             let save = Root(host).script(include_str!("settings.sh"), &[&state, &home]);
             Step::new(
                 Action::NoteSettings(host.clone()),
-                vec![quoted(&["piped", &pack, &save])],
+                vec![shell_line(&["piped", &pack, &save])],
             )
         });
         Stage::of(steps.collect())
     }
 
-    pub(super) fn caught_up(&self, observed: &Observed) -> Stage {
+    pub(super) fn mark_caught_up(&self, observed: &Observed) -> Stage {
         let mut lines = Vec::new();
         for (host, facts) in &observed.hosts {
             let marked = facts
                 .marks
                 .iter()
                 .filter_map(|mark| mark.strip_prefix(skipped_hosts::PREFIX));
-            for other in marked.filter(|other| self.without.iter().all(|down| down != other)) {
+            for other in marked.filter(|other| self.down_hosts.iter().all(|down| down != other)) {
                 lines.push(Root(host).run(&["rm", "-f", &skipped_hosts::path(self.plan, other)]));
             }
         }

@@ -8,30 +8,41 @@ use lurus_spec::literal::Name;
 use lurus_spec::plan::{JoinMethod, Member, MemberAction, Plan, Workload};
 use lurus_spec::settings::Record;
 use lurus_spec::targets::Target;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
 use super::empty_members;
-use crate::planner::encryption::ordered_line;
+use crate::planner::encryption::order_command;
 use crate::step::{Action, Instance, Stage, Step, Subject, leader_check};
 use crate::system::remote::Root;
 
 /// The lines that let a member without data into a group that runs, before its first ordinary start. They start over if they are
 /// repeated: a mark tells what an interrupted try has written from data that has to be kept.
-pub(crate) fn joins(plan: &Plan, member: &Member, joining: &JoinMethod) -> Option<Vec<String>> {
+pub(crate) fn join_commands(
+    plan: &Plan,
+    member: &Member,
+    joining: &JoinMethod,
+) -> Option<Vec<String>> {
     let (host, state) = (&member.host, Hosts::state_folder(plan));
-    let mark = format!("{state}/{}", empty_members::joining(member.name.as_str()));
-    let order = |order| ordered_line(&Hosts, plan, order);
-    let first = Hosts.command(plan, member, &MemberAction::Instead(joining.first.clone()))?;
+    let mark = format!(
+        "{state}/{}",
+        empty_members::joining_mark(member.name.as_str())
+    );
+    let order = |order| order_command(&Hosts, plan, order);
+    let first = Hosts.command(
+        plan,
+        member,
+        &MemberAction::RunOneOff(joining.first.clone()),
+    )?;
     let project = plan.identity().project();
     let names = [&project, member.host.as_str(), member.name.as_str()];
-    let once = |args: &[&str]| quoted(&[&["once"], &names[..], args].concat());
+    let once = |args: &[&str]| shell_line(&[&["once"], &names[..], args].concat());
     Some(vec![
         Root(host.as_str()).run(&["touch", &mark]),
         once(&[]),
         order(&joining.forget),
-        Hosts.command(plan, member, &MemberAction::Erase)?,
+        Hosts.command(plan, member, &MemberAction::EraseVolumes)?,
         order(&joining.admit),
-        once(&[&joining.until, &first]),
+        once(&[&joining.joined_marker, &first]),
         Root(host.as_str()).run(&["rm", &mark]),
     ])
 }
@@ -47,11 +58,11 @@ pub(crate) fn removal_stages(
         let removed = workload.members.len() + 1..=before(workload);
         removed.rev().filter_map(move |number| {
             let name: Name = format!("{}-{number}", workload.name).parse().ok()?;
-            let order = workload.membership.removal_of(&name)?;
+            let order = workload.membership.removal_command(&name)?;
             let member = Subject::new(workload, Instance::new(name.as_str(), ""));
             Some(Stage::of(vec![Step::new(
                 Action::Forget(member, workload.component.to_string()),
-                vec![ordered_line(target, plan, &order)],
+                vec![order_command(target, plan, &order)],
             )]))
         })
     });
@@ -66,7 +77,7 @@ pub(crate) fn becomes_a_cluster(group: &Workload, members_before: usize) -> bool
 }
 
 /// By component, the stage that switches over from members that leave: load balancers forget them before they stop.
-pub(crate) fn switchovers<'r>(
+pub(crate) fn switchover_stages<'r>(
     plan: &Plan,
     earlier: impl Iterator<Item = &'r Record> + Clone,
     runs: impl Fn(&Member) -> bool,
@@ -77,9 +88,9 @@ pub(crate) fn switchovers<'r>(
         .filter(|group| group.name == group.component);
     let stages = groups.filter_map(|group| {
         let args = group.switchover.as_ref()?;
-        let largest = earlier.clone().max_by_key(|one| one.members_of(group))?;
+        let largest = earlier.clone().max_by_key(|one| one.member_count(group))?;
         // A sharded component has more hosts than this group has members.
-        let mut leaving = largest.leaving(group);
+        let mut leaving = largest.removed_members(group);
         leaving.retain(|removed| {
             let mut members = plan.members();
             !members.any(|(own, one)| own.component == group.component && one.host == removed.host)
@@ -87,7 +98,7 @@ pub(crate) fn switchovers<'r>(
         let lines = leaving.into_iter().filter(&runs).filter_map(|member| {
             let leads = leader_check(&Hosts, plan, group, &member)?;
             let switchover = Hosts.query_command(plan, &member, args)?;
-            Some(quoted(&[
+            Some(shell_line(&[
                 "if_primary",
                 member.name.as_str(),
                 &leads,
@@ -131,8 +142,8 @@ mod tests {
         let compiled = lurus_spec::compile(&cluster).unwrap();
         let plan = &compiled.plans["hosts"];
         let coordinator = plan.workload(&"pg".parse().unwrap()).unwrap();
-        assert_eq!(compiled.record.leaving(coordinator).len(), 1);
-        assert!(switchovers(plan, [&compiled.record].into_iter(), |_| true).is_empty());
+        assert_eq!(compiled.record.removed_members(coordinator).len(), 1);
+        assert!(switchover_stages(plan, [&compiled.record].into_iter(), |_| true).is_empty());
     }
 
     #[test]
@@ -141,8 +152,9 @@ mod tests {
         let before = Record::parse(
             "component pg on = \"node-1, node-2, node-3, old\"\nhost old address = \"10.0.1.99 on data\"",
         );
-        let stages =
-            |runs: bool| switchovers(&compiled.plans["hosts"], [&before].into_iter(), |_| runs);
+        let stages = |runs: bool| {
+            switchover_stages(&compiled.plans["hosts"], [&before].into_iter(), |_| runs)
+        };
         let (_, stage) = stages(true).pop_first().unwrap();
         let line = &stage.steps[0].lines[0];
         assert!(line.starts_with("if_primary pg-4 "), "{line}");

@@ -8,37 +8,39 @@ use lurus_spec::plan::{Member, Plan, Workload};
 use lurus_spec::settings::Record;
 use lurus_spec::targets::Target as _;
 use lurus_spec::targets::hosts::holds::Hold;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
 use super::membership_steps::MembershipChange;
 use crate::backend::drain;
 use crate::changes::relocated::is_rebuilt;
-use crate::observe::departures::{Departure, Departures, is_served};
+use crate::observe::departures::{Departure, Departures, is_user_facing};
 use crate::observe::facts::group_of;
 use crate::observe::hosts::Observed;
-use crate::observe::scale_out::outgrown;
-use crate::step::{Action, Outgoing, Stage, Step, Subject, leader_check};
+use crate::observe::scale_out::scaling_stores;
+use crate::step::{Action, OutgoingMember, Stage, Step, Subject, leader_check};
 use crate::system::remote::Root;
 
 /// The time for a copy grows with the data.
 const COPY_TIMEOUT: u64 = 7 * 24 * 3600;
 /// How many members are copied together. sshd allows ten sessions on a connection.
-const AT_ONCE: usize = 6;
+const MAX_PARALLEL_COPIES: usize = 6;
 /// The folder of `remember.sh`.
-const MOVE_STATE_DIR: &str = Hold::Move.mark();
+const MOVE_STATE_DIR: &str = Hold::Move.marker_name();
 
-pub(crate) struct Moving<'a, 'p> {
+pub(crate) struct MovePlanner<'a, 'p> {
     pub(crate) plan: &'p Plan,
     pub(crate) observed: &'a Observed,
     pub(crate) departures: &'a Departures<'p>,
     pub(crate) leaders: &'a BTreeSet<String>,
 }
 
-impl Moving<'_, '_> {
+impl MovePlanner<'_, '_> {
     /// The hosts that note where members were. A later run asks all hosts, so a few copies are enough.
-    fn witnesses(&self, now: &Record) -> Vec<&String> {
+    fn move_record_hosts(&self, now: &Record) -> Vec<&String> {
         let observed = self.observed;
-        match observed.former_hosts.is_empty() && outgrown(self.plan, now, observed).is_empty() {
+        match observed.former_hosts.is_empty()
+            && scaling_stores(self.plan, now, observed).is_empty()
+        {
             true => Vec::new(),
             false => observed.hosts.keys().take(3).collect(),
         }
@@ -47,10 +49,11 @@ impl Moving<'_, '_> {
     /// Lets a later run find the former hosts and the data, whichever commit it deploys.
     pub(crate) fn record_move(&self, now: &Record) -> Stage {
         let state = Hosts::state_folder(self.plan);
-        let steps = self.witnesses(now).into_iter().map(|host| {
+        let steps = self.move_record_hosts(now).into_iter().map(|host| {
             let save = Root(host).script(include_str!("remember.sh"), &[&state]);
             let lines = self.observed.placements(self.plan).into_iter();
-            let lines = lines.map(|text| format!("{} | {save}", quoted(&["printf", "%s", &text])));
+            let lines =
+                lines.map(|text| format!("{} | {save}", shell_line(&["printf", "%s", &text])));
             Step::new(Action::RememberFormerHosts(host.clone()), lines.collect())
         });
         let mut stage = Stage::of(steps.collect());
@@ -62,7 +65,10 @@ impl Moving<'_, '_> {
             .filter(|host| host.facts.is_ok() && !self.observed.has_survivors())
         {
             let save = Root(host.name()).script(include_str!("remember.sh"), &[&state]);
-            let line = format!("{} | {save}", quoted(&["printf", "%s", &now.to_string()]));
+            let line = format!(
+                "{} | {save}",
+                shell_line(&["printf", "%s", &now.to_string()])
+            );
             stage.steps.push(Step::new(
                 Action::RememberSuccessors(host.name().to_string()),
                 vec![line],
@@ -94,14 +100,16 @@ impl Moving<'_, '_> {
     pub(crate) fn vacate(&self, removals: Vec<Stage>) -> Vec<Stage> {
         let early = &self.departures.early;
         let mut stages = self.live_copies();
-        stages.push(self.turnover().peers_caught_up());
+        stages.push(self.membership_change().wait_for_peers());
         stages.extend(self.switchovers(early));
-        stages.extend(self.turnover().handovers());
-        stages.push(self.set_aside());
+        stages.extend(self.membership_change().handovers());
+        stages.push(self.set_aside_volumes());
         let hosts = BTreeSet::from_iter(
             early
                 .iter()
-                .filter(|one| one.is_on_former_host && !self.departures.needed.contains(one.host()))
+                .filter(|one| {
+                    one.is_on_former_host && !self.departures.needed_hosts.contains(one.host())
+                })
                 .map(Departure::host),
         );
         let steps = hosts.iter().map(|host| {
@@ -114,12 +122,16 @@ impl Moving<'_, '_> {
 
         let unnoticed = || early.iter().filter(|one| self.leaves_before_edge(one));
         // Prometheus stops before the exporters. It would otherwise report them as down for five minutes after the move.
-        stages.extend(self.carry_all(unnoticed().filter(|one| one.is_carried)));
-        stages.push(self.stop(unnoticed().filter(|one| !one.is_carried)));
+        stages.extend(self.transfer_all(unnoticed().filter(|one| one.transfers_volumes)));
+        stages.push(self.stop(unnoticed().filter(|one| !one.transfers_volumes)));
 
         let is_edge =
             |one: &Departure<'_>| !one.workload.sites.is_empty() || one.workload.draining.is_some();
-        let mut edges = self.stop(early.iter().filter(|one| is_edge(one) && !one.is_carried));
+        let mut edges = self.stop(
+            early
+                .iter()
+                .filter(|one| is_edge(one) && !one.transfers_volumes),
+        );
         let advice = match self.observed.has_survivors() {
             true => "first remove it from DNS, or from a load balancer in front",
             false => "change the DNS records when this step begins",
@@ -133,8 +145,12 @@ impl Moving<'_, '_> {
         stages.extend([edges, self.drain()]);
         stages.extend(removals);
         let rest = || early.iter().filter(|one| !self.leaves_before_edge(one));
-        stages.push(self.stop(rest().filter(|one| !is_edge(one) && !one.is_carried)));
-        stages.extend(self.carry_all(rest().filter(|one| one.is_carried && !self.can_wait(one))));
+        stages.push(self.stop(rest().filter(|one| !is_edge(one) && !one.transfers_volumes)));
+        stages.extend(
+            self.transfer_all(
+                rest().filter(|one| one.transfers_volumes && !self.can_defer_copy(one)),
+            ),
+        );
         stages
     }
 
@@ -148,14 +164,14 @@ impl Moving<'_, '_> {
                 continue;
             };
             let name = member.instance.member.clone();
-            let is_meant = |one: &Departure<'_>| one.name() == name;
-            stages.extend(self.turnover().handovers_of(is_meant));
+            let is_selected = |one: &Departure<'_>| one.name() == name;
+            stages.extend(self.membership_change().handovers_of(is_selected));
             stages.push(removal);
             let emptied = self.departures.surplus.iter().filter(|one| {
-                is_meant(one)
+                is_selected(one)
                     && one.is_running
                     && one.workload.membership.hand_over.is_some()
-                    && !self.departures.early.iter().any(is_meant)
+                    && !self.departures.early.iter().any(is_selected)
             });
             stages.push(self.stop(emptied));
         }
@@ -167,22 +183,23 @@ impl Moving<'_, '_> {
         let group = one.workload;
         let flows = self.plan.flows.iter().filter(|flow| flow.to == group.name);
         let mut callers = flows.filter_map(|flow| self.plan.workload(&flow.from));
-        let is_helper = !is_served(group) && group.published.is_empty() && group.sites.is_empty();
+        let is_helper =
+            !is_user_facing(group) && group.published.is_empty() && group.sites.is_empty();
         !self.observed.has_survivors()
-            && (self.watches(group) || is_helper)
-            && callers.all(|caller| self.watches(caller))
+            && (self.is_monitor(group) || is_helper)
+            && callers.all(|caller| self.is_monitor(caller))
     }
 
-    fn watches(&self, group: &Workload) -> bool {
+    fn is_monitor(&self, group: &Workload) -> bool {
         let mut start_steps = self.plan.order.iter();
         start_steps.any(|start_step| start_step.watches && start_step.component == group.component)
     }
 
     /// Members stop before those that they connect to: PostgreSQL archives its last WAL while it shuts down. Others go together.
-    fn carry_all<'d>(&self, members: impl Iterator<Item = &'d Departure<'d>>) -> Vec<Stage> {
-        let mut left = Vec::from_iter(members);
+    fn transfer_all<'d>(&self, members: impl Iterator<Item = &'d Departure<'d>>) -> Vec<Stage> {
+        let mut remaining = Vec::from_iter(members);
         // A backup repository starts after its stores, and stops after them too.
-        left.sort_by_key(|one| self.watches(one.workload));
+        remaining.sort_by_key(|one| self.is_monitor(one.workload));
         let has_to_precede = |first: &Workload, next: &Workload| {
             let mut flows = self.plan.flows.iter();
             first.connections.is_some()
@@ -191,8 +208,8 @@ impl Moving<'_, '_> {
         };
         let mut stages = Vec::new();
         let (mut stage, mut groups) = (Stage::default(), Vec::<&Workload>::new());
-        for one in left {
-            if groups.len() == AT_ONCE
+        for one in remaining {
+            if groups.len() == MAX_PARALLEL_COPIES
                 || groups
                     .iter()
                     .any(|first| has_to_precede(first, one.workload))
@@ -200,7 +217,7 @@ impl Moving<'_, '_> {
                 stages.push(std::mem::take(&mut stage));
                 groups.clear();
             }
-            stage.join(self.carry(one));
+            stage.merge(self.transfer_member(one));
             groups.push(one.workload);
         }
         stages.push(stage);
@@ -226,19 +243,19 @@ impl Moving<'_, '_> {
     }
 
     /// The copies that are made just before a component starts, so that it is down for as short a time as possible.
-    pub(crate) fn copies(&self) -> Vec<(Name, Stage)> {
-        let carried = self
+    pub(crate) fn deferred_copies(&self) -> Vec<(Name, Stage)> {
+        let transferred = self
             .departures
             .early
             .iter()
-            .filter(|one| one.is_carried && self.can_wait(one));
-        carried
-            .map(|one| (one.workload.component.clone(), self.carry(one)))
+            .filter(|one| one.transfers_volumes && self.can_defer_copy(one));
+        transferred
+            .map(|one| (one.workload.component.clone(), self.transfer_member(one)))
             .collect()
     }
 
     /// Whether nothing touches its container or its new volumes before its component's turn, and what it needs stays until then.
-    fn can_wait(&self, one: &Departure<'_>) -> bool {
+    fn can_defer_copy(&self, one: &Departure<'_>) -> bool {
         let others = self
             .plan
             .workloads
@@ -252,7 +269,7 @@ impl Moving<'_, '_> {
             && shared.all(|volume| volume.group != one.workload.name)
     }
 
-    pub(crate) fn turnover(&self) -> MembershipChange<'_, '_> {
+    pub(crate) fn membership_change(&self) -> MembershipChange<'_, '_> {
         MembershipChange {
             plan: self.plan,
             observed: self.observed,
@@ -261,10 +278,10 @@ impl Moving<'_, '_> {
     }
 
     /// A member that returns to a host would find an identity there that its peers have forgotten.
-    fn set_aside(&self) -> Stage {
+    fn set_aside_volumes(&self) -> Stage {
         let steps = self.departures.early.iter().filter_map(|one| {
             let (group, new) = (one.workload, one.successor?);
-            let is_stale = !one.is_carried
+            let is_stale = !one.transfers_volumes
                 && group.membership.caught_up.is_some()
                 && self.observed.has_volumes(group, new)
                 && !self.observed.has_container(new);
@@ -272,16 +289,22 @@ impl Moving<'_, '_> {
                 .volumes
                 .iter()
                 .map(|volume| Workload::volume(new, volume));
-            let lines = volumes.map(|volume| self.on(new.host.as_str(), "set-aside", &[&volume]));
+            let lines =
+                volumes.map(|volume| self.host_command(new.host.as_str(), "set-aside", &[&volume]));
             is_stale.then(|| Step::new(Action::SetAside(Subject::of(group, new)), lines.collect()))
         });
         Stage::of(steps.collect())
     }
 
     /// The volumes that are copied, by the hosts that they leave and reach.
-    fn routes(&self) -> BTreeMap<(&str, &str), Vec<String>> {
+    fn copy_routes(&self) -> BTreeMap<(&str, &str), Vec<String>> {
         let mut routes = BTreeMap::<_, Vec<String>>::new();
-        for one in self.departures.early.iter().filter(|one| one.is_carried) {
+        for one in self
+            .departures
+            .early
+            .iter()
+            .filter(|one| one.transfers_volumes)
+        {
             if let Some(new) = one.successor {
                 let volumes = routes.entry((one.host(), new.host.as_str())).or_default();
                 volumes.extend(self.volumes(one));
@@ -293,9 +316,9 @@ impl Moving<'_, '_> {
     /// Each volume that is copied, with the line that prints its size in KiB.
     pub(crate) fn size_queries(&self) -> Vec<(String, String)> {
         let mut questions = Vec::new();
-        for ((from, _), volumes) in self.routes() {
+        for ((from, _), volumes) in self.copy_routes() {
             for volume in volumes {
-                let line = self.on(from, "size", &[&volume]);
+                let line = self.host_command(from, "size", &[&volume]);
                 questions.push((volume, line));
             }
         }
@@ -304,35 +327,35 @@ impl Moving<'_, '_> {
 
     /// Copies all that can be copied before any member stops.
     fn live_copies(&self) -> Vec<Stage> {
-        let (routes, project) = (self.routes(), self.plan.identity().project());
+        let (routes, project) = (self.copy_routes(), self.plan.identity().project());
         let hosts = BTreeSet::from_iter(routes.keys().flat_map(|&(from, to)| [from, to]));
         let rsync = hosts.into_iter().map(|host| {
             Step::new(
                 Action::GetRsync(host.to_owned()),
-                vec![self.on(host, "get-rsync", &[])],
+                vec![self.host_command(host, "get-rsync", &[])],
             )
         });
-        let (mut room, mut copies) = (Stage::default(), Stage::default());
+        let (mut free_space, mut copies) = (Stage::default(), Stage::default());
         for (&(from, to), volumes) in &routes {
             let volumes = Vec::from_iter(volumes.iter().map(String::as_str));
-            let (size, has_room) = (
-                self.on(from, "size", &volumes),
-                self.on(to, "has-room", &volumes),
+            let (size, has_free_space) = (
+                self.host_command(from, "size", &volumes),
+                self.host_command(to, "has-room", &volumes),
             );
-            let line = quoted(&["piped", &size, &has_room]);
+            let line = shell_line(&["piped", &size, &has_free_space]);
             let step = Step::new(Action::HasRoom(from.to_owned(), to.to_owned()), vec![line]);
-            room.steps.push(step.allowing(3600));
+            free_space.steps.push(step.with_extra_time(3600));
 
-            let line = quoted(&[&["copy_live", from, to, &project], &volumes[..]].concat());
+            let line = shell_line(&[&["copy_live", from, to, &project], &volumes[..]].concat());
             let step = Step::new(Action::CopyLive(from.to_owned(), to.to_owned()), vec![line]);
-            copies.steps.push(step.allowing(COPY_TIMEOUT));
-            copies.notes.push(self.sizes(&volumes));
+            copies.steps.push(step.with_extra_time(COPY_TIMEOUT));
+            copies.notes.push(self.format_sizes(&volumes));
         }
-        vec![room, Stage::of(rsync.collect()), copies]
+        vec![free_space, Stage::of(rsync.collect()), copies]
     }
 
     /// `3GiB in all: pg-1-data 2GiB, web-1-uploads 1GiB`
-    fn sizes(&self, volumes: &[&str]) -> String {
+    fn format_sizes(&self, volumes: &[&str]) -> String {
         let (mut total, mut parts) = (Some(Size::of_bytes(0)), Vec::new());
         for &volume in volumes {
             let size = self.observed.volume_sizes.get(volume).copied();
@@ -375,7 +398,7 @@ impl Moving<'_, '_> {
             Hosts.query_command(self.plan, &one.member, one.workload.switchover.as_ref()?)?;
         let leads = leader_check(&Hosts, self.plan, one.workload, &one.member)?;
         one.is_running
-            .then(|| quoted(&["if_primary", one.name(), &leads, &switchover]))
+            .then(|| shell_line(&["if_primary", one.name(), &leads, &switchover]))
     }
 
     /// Also keeps requests from the instances that the load balancers learn of before they run.
@@ -393,24 +416,25 @@ impl Moving<'_, '_> {
             !group
                 .members
                 .iter()
-                .any(|new| new.name == old.name && self.observed.runs(new))
+                .any(|new| new.name == old.name && self.observed.is_running(new))
         });
         let is_elsewhere = |new: &Member| {
             self.observed
                 .machines()
-                .any(|(_, facts)| facts.runs(new.name.as_str()))
+                .any(|(_, facts)| facts.is_running(new.name.as_str()))
         };
-        let coming = self
+        let incoming = self
             .plan
             .members()
-            .filter(|(_, new)| !self.observed.runs(new) && !is_elsewhere(new));
+            .filter(|(_, new)| !self.observed.is_running(new) && !is_elsewhere(new));
         let members = Vec::from_iter(
             leaving
-                .chain(coming)
+                .chain(incoming)
                 .filter(|(group, _)| drain::is_server(self.plan, group)),
         );
-        let lines =
-            drain::drain_by_name(&Hosts, self.plan, &members, |edge| self.observed.runs(edge));
+        let lines = drain::drain_by_name(&Hosts, self.plan, &members, |edge| {
+            self.observed.is_running(edge)
+        });
         let step = Step::new(Action::Drain(Subject::all(&members)), lines);
         step.into_stage()
     }
@@ -429,7 +453,7 @@ impl Moving<'_, '_> {
                 // Another member that leaves may have passed the lead to it.
                 step = self.with_stop(step, one);
             }
-            step.lines.push(self.on(
+            step.lines.push(self.host_command(
                 together[0].host(),
                 "remove",
                 &Vec::from_iter(together.iter().map(|one| one.name())),
@@ -438,8 +462,8 @@ impl Moving<'_, '_> {
         step.into_stage()
     }
 
-    fn outgoing(&self, one: &Departure<'_>) -> Outgoing {
-        Outgoing {
+    fn outgoing(&self, one: &Departure<'_>) -> OutgoingMember {
+        OutgoingMember {
             member: Subject::of(one.workload, &one.member),
             is_running: one.is_running,
             switches_over: self.switchover(one).is_some(),
@@ -448,10 +472,10 @@ impl Moving<'_, '_> {
 
     fn with_stop(&self, mut step: Step, one: &Departure<'_>) -> Step {
         step.lines.extend(self.switchover(one));
-        step.allowing(one.workload.stop.grace.as_secs())
+        step.with_extra_time(one.workload.stop.grace.as_secs())
     }
 
-    fn carry(&self, one: &Departure<'_>) -> Stage {
+    fn transfer_member(&self, one: &Departure<'_>) -> Stage {
         let Some(new) = one.successor else {
             return Stage::default();
         };
@@ -463,15 +487,17 @@ impl Moving<'_, '_> {
             ),
             one,
         );
-        step.lines.push(self.on(from, "stop", &[name]));
+        step.lines.push(self.host_command(from, "stop", &[name]));
         for volume in self.volumes(one) {
             let project = self.plan.identity().project();
             let copy = ["copy_volume", from, to, &project, &volume, "final"];
-            step.lines.push(quoted(&["retried", &quoted(&copy)]));
-            step.lines.push(self.on(to, "install", &[&volume]));
+            step.lines
+                .push(shell_line(&["retried", &shell_line(&copy)]));
+            step.lines
+                .push(self.host_command(to, "install", &[&volume]));
         }
-        step.lines.push(self.on(from, "remove", &[name]));
-        step.allowing(COPY_TIMEOUT).into_stage()
+        step.lines.push(self.host_command(from, "remove", &[name]));
+        step.with_extra_time(COPY_TIMEOUT).into_stage()
     }
 
     fn volumes(&self, one: &Departure<'_>) -> Vec<String> {
@@ -512,7 +538,7 @@ impl Moving<'_, '_> {
                     let group = members.find_map(|member| group_of(self.plan, member, host));
                     if let Some(files @ [_, ..]) = group.map(|group| group.secret_files.as_slice())
                     {
-                        step.lines.push(self.on(
+                        step.lines.push(self.host_command(
                             host,
                             "delete",
                             &[&[volume.as_str()], files].concat(),
@@ -522,9 +548,9 @@ impl Moving<'_, '_> {
                 step
             });
         let folder = format!("{}/{MOVE_STATE_DIR}", Hosts::state_folder(self.plan));
-        let (hosts, witnesses) = (self.observed.hosts.iter(), self.witnesses(now));
+        let (hosts, record_hosts) = (self.observed.hosts.iter(), self.move_record_hosts(now));
         let hosts = hosts.filter(|(host, facts)| {
-            facts.marks.contains(MOVE_STATE_DIR) || witnesses.contains(host)
+            facts.marks.contains(MOVE_STATE_DIR) || record_hosts.contains(host)
         });
         let forget = hosts.map(|(host, _)| Root(host).run(&["rm", "-rf", &folder]));
         vec![
@@ -535,23 +561,23 @@ impl Moving<'_, '_> {
 
     /// A former host has no script of today, so it reads that of another.
     fn host_script(&self, host: &str, word: &str) -> String {
-        let like = self
+        let reference_host = self
             .observed
             .hosts
             .keys()
             .next()
             .map_or(host, String::as_str);
-        Hosts::without_files(self.plan, host, like, word)
+        Hosts::run_without_files(self.plan, host, reference_host, word)
     }
 
-    fn on(&self, host: &str, word: &str, arguments: &[&str]) -> String {
+    fn host_command(&self, host: &str, word: &str, arguments: &[&str]) -> String {
         let project = self.plan.identity().project();
-        quoted(&[&["moving", host, &project, word], arguments].concat())
+        shell_line(&[&["moving", host, &project, word], arguments].concat())
     }
 }
 
 /// The shell function `moving HOST ARGUMENT…`, and those that call it. Its arguments are names, which need no quotes.
-pub(crate) fn function() -> String {
+pub(crate) fn shell_functions() -> String {
     let line = Root("HOST")
         .script(include_str!("moving.sh"), &[])
         .replacen("HOST", "\"$host\"", 1);

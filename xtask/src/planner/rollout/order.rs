@@ -11,23 +11,23 @@ use lurus_spec::targets::hosts::Hosts;
 use super::Planner;
 use super::change::Change;
 use crate::changes::phases::{Update, UpdateStep};
-use crate::changes::proxies::{proxies_first, watches};
+use crate::changes::proxies::{checks_other_components, reload_proxies_first};
 use crate::observe::hosts::Observed;
 
 impl Planner<'_> {
     /// Reorders the turns that `diff` would print, and adds those for certificates and settings.
-    pub(super) fn order<'p>(&'p self, observed: &Observed, change: &mut Change<'p>) {
+    pub(super) fn reorder_batches<'p>(&'p self, observed: &Observed, change: &mut Change<'p>) {
         let (plan, mut turns) = (self.plan, take(&mut change.work.batches));
-        if self.pass.is_falling() {
-            clients_first(&mut turns);
+        if self.pass.is_downgrade() {
+            order_clients_first(&mut turns);
         }
         let shrinks = !self.removal_stages(change).is_empty()
             || change.lists.iter().any(|list| !list.is_empty());
         let mut servers = plan
             .members()
             .filter(|(group, _)| group.kind == Kind::Service);
-        if shrinks && servers.all(|(_, one)| observed.runs(one)) {
-            monitoring_first(plan, &mut turns);
+        if shrinks && servers.all(|(_, one)| observed.is_running(one)) {
+            order_monitoring_first(plan, &mut turns);
         }
         // A certificate has the name of a new balancer before clients use that one.
         let reloads = take(&mut change.reloads).into_iter();
@@ -38,15 +38,16 @@ impl Planner<'_> {
         let has_gap = departures.leaves_members_missing()
             || !observed.former_hosts.is_empty() && departures.late.is_empty();
         if has_gap {
-            let carried = departures.early.iter();
-            let carried = carried.filter(|one| one.is_carried && !one.is_on_former_host);
-            let carried = carried.map(|one| &one.workload.component);
-            reloads_first(
+            let transferred = departures.early.iter();
+            let transferred =
+                transferred.filter(|one| one.transfers_volumes && !one.is_on_former_host);
+            let transferred = transferred.map(|one| &one.workload.component);
+            move_reloads_first(
                 &mut turns,
-                &Vec::from_iter(carried.filter(|name| watches(plan, name))),
+                &Vec::from_iter(transferred.filter(|name| checks_other_components(plan, name))),
             );
         }
-        proxies_first(
+        reload_proxies_first(
             plan,
             &self.compiled.record,
             change.previous_records(),
@@ -54,7 +55,7 @@ impl Planner<'_> {
         );
         add_settings(
             &mut turns,
-            settings(plan, &change.settings, |one| observed.runs(one)),
+            settings_commands(plan, &change.settings, |one| observed.is_running(one)),
         );
         // A member that is left alone takes no writes while its settings still ask for a standby.
         let leaving = departures.early.iter();
@@ -73,7 +74,7 @@ impl Planner<'_> {
                 .rposition(|batch| batch.update == Update::Reload);
             let end = last_reload.map_or(0, |at| at + 1);
             change.work.announcements.extend(turns.drain(..end));
-            change.work.fenced = take(&mut change.work.closed);
+            change.work.fenced = take(&mut change.work.firewalls_to_close);
         }
         change.work.batches = turns;
     }
@@ -81,12 +82,12 @@ impl Planner<'_> {
 
 /// Lets running members learn the new addresses before anything restarts: a switchover may choose a member that has moved.
 ///
-/// The `carried` components start next. Replicas that are cloned while the backup repository is down lack the WAL that the primary
+/// The `transferred` components start next. Replicas that are cloned while the backup repository is down lack the WAL that the primary
 /// still has to archive, and a switchover to one of them would leave a gap.
-fn reloads_first(batches: &mut [UpdateStep<'_>], carried: &[&Name]) {
+fn move_reloads_first(batches: &mut [UpdateStep<'_>], transferred: &[&Name]) {
     batches.sort_by_key(|batch| match batch.update {
         Update::Reload => 0,
-        Update::Restart if carried.contains(&batch.component) => 1,
+        Update::Restart if transferred.contains(&batch.component) => 1,
         Update::Restart | Update::Exchange | Update::Configure => 2,
     });
 }
@@ -111,7 +112,7 @@ fn add_settings<'p>(
 }
 
 /// Turns the order of the components around.
-fn clients_first(batches: &mut [UpdateStep<'_>]) {
+fn order_clients_first(batches: &mut [UpdateStep<'_>]) {
     batches.reverse();
     for own in batches.chunk_by_mut(|one, next| one.component == next.component) {
         own.reverse();
@@ -119,19 +120,23 @@ fn clients_first(batches: &mut [UpdateStep<'_>]) {
 }
 
 /// Lets the monitoring forget the members that have left before their alerts can stop the rollout.
-fn monitoring_first(plan: &Plan, batches: &mut [UpdateStep<'_>]) {
-    batches.sort_by_key(|batch| batch.update != Update::Reload || !watches(plan, batch.component));
+fn order_monitoring_first(plan: &Plan, batches: &mut [UpdateStep<'_>]) {
+    batches.sort_by_key(|batch| {
+        batch.update != Update::Reload || !checks_other_components(plan, batch.component)
+    });
 }
 
 /// For each component, the commands that change settings for all of its members, before these restart and after. One running member
 /// gets them.
-fn settings<'p>(
+fn settings_commands<'p>(
     plan: &'p Plan,
     steps: &BTreeMap<String, BTreeSet<Steps>>,
     runs: impl Fn(&Member) -> bool,
 ) -> BTreeMap<&'p Name, [BTreeSet<String>; 2]> {
-    let parts: [fn(&Steps) -> Option<&String>; 2] =
-        [|steps| steps.first.as_ref(), |steps| steps.last.as_ref()];
+    let parts: [fn(&Steps) -> Option<&String>; 2] = [
+        |steps| steps.first.as_ref(),
+        |steps| steps.post_command.as_ref(),
+    ];
     let mut lines = BTreeMap::new();
     for (workload, member) in plan.members().filter(|(_, member)| runs(member)) {
         if let Some(own) = steps.get(member.name.as_str()) {
@@ -163,7 +168,7 @@ mod tests {
             exec_update(&pg, "b"),
             exec_update(&pool, "c"),
         ];
-        clients_first(&mut batches);
+        order_clients_first(&mut batches);
         assert_eq!(
             batches,
             [
@@ -179,7 +184,7 @@ mod tests {
         let compiled = crate::fixture::minimal();
         let [pg, prometheus]: [Name; 2] = ["pg", "prometheus"].map(|name| name.parse().unwrap());
         let mut batches = [exec_update(&pg, ""), exec_update(&prometheus, "")];
-        monitoring_first(&compiled.plans["hosts"], &mut batches);
+        order_monitoring_first(&compiled.plans["hosts"], &mut batches);
         assert_eq!(
             batches,
             [exec_update(&prometheus, ""), exec_update(&pg, "")]
@@ -209,7 +214,7 @@ mod tests {
         let compiled = crate::fixture::minimal();
         let set = |command: &str| Steps {
             first: Some(command.to_owned()),
-            ..Steps::renewed("all".into())
+            ..Steps::rolling_restart("all".into())
         };
         let steps = ["pg-1", "pg-2", "pg-3"].map(|member| {
             let steps = [set("set ttl"), set("set max_connections")];
@@ -217,7 +222,7 @@ mod tests {
         });
         let plan = &compiled.plans["hosts"];
         let runs = |member: &Member| member.name.as_str() != "pg-1";
-        let lines = settings(plan, &steps.into(), runs);
+        let lines = settings_commands(plan, &steps.into(), runs);
         let [first, last] = &lines[&"pg".parse::<Name>().unwrap()];
         assert_eq!((first.len(), last.len()), (2, 0), "{first:?}");
         assert!(

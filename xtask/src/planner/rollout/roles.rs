@@ -20,17 +20,18 @@ pub(crate) struct Roles {
     /// What the set-up of each host touches that is not Lurus's, or repairs.
     pub(crate) notes: BTreeMap<String, Vec<String>>,
     /// The stage in which a healthy member tries its new certificate.
-    pub(crate) canary: Option<Stage>,
+    pub(crate) canary_stage: Option<Stage>,
 }
 
 impl Planner<'_> {
     pub(super) fn roles(&self, observed: &Observed, change: &Change<'_>) -> Result<Roles, Failure> {
         let members = self.possible_primaries(observed, change);
-        let is_tolerant = self.waivers.cover(Risk::UnknownPrimary);
-        let leaders = primaries::among(observed, self.plan, On::Hosts, is_tolerant, members)
-            .map_err(primaries::name_waiver)?;
-        primaries::ensure_primary_known(self.plan, &leaders, replicas_that_move(change))?;
-        primaries::ensure_primary_stays(self.plan, &leaders, last_members(self.plan, change))?;
+        let is_tolerant = self.waivers.covers(Risk::UnknownPrimary);
+        let leaders =
+            primaries::primaries_among(observed, self.plan, On::Hosts, is_tolerant, members)
+                .map_err(primaries::add_waiver_hint)?;
+        primaries::ensure_primary_known(self.plan, &leaders, moving_replicas(change))?;
+        primaries::ensure_primary_stays(self.plan, &leaders, sole_survivors(self.plan, change))?;
         let notes = observed.hosts.iter().map(|(host, facts)| {
             let mut notes = facts.set_up_notes.clone();
             notes.extend(
@@ -41,7 +42,7 @@ impl Planner<'_> {
             );
             (host.clone(), notes)
         });
-        let canary = || certificates::canary(self.plan, observed, self.secrets);
+        let canary = || certificates::canary_stage(self.plan, observed, self.secrets);
         Ok(Roles {
             leaders,
             alerts: observed
@@ -49,7 +50,7 @@ impl Planner<'_> {
                 .clone()
                 .filter(|_| self.watches_alerts(observed, change)),
             notes: notes.collect(),
-            canary: self
+            canary_stage: self
                 .needs_certificate_canary(observed, change)
                 .then(canary)
                 .flatten(),
@@ -64,8 +65,8 @@ impl Planner<'_> {
     ) -> Vec<(&'c Workload, &'c Member)> {
         let described = self.plan.members().filter(|(group, one)| {
             change.restarted.contains(one.name.as_str())
-                || replicas_that_move(change).any(|(other, ..)| other.name == group.name)
-                || last_members(self.plan, change).any(|(other, _)| other.name == group.name)
+                || moving_replicas(change).any(|(other, ..)| other.name == group.name)
+                || sole_survivors(self.plan, change).any(|(other, _)| other.name == group.name)
         });
         let leaving = change
             .departures
@@ -73,13 +74,13 @@ impl Planner<'_> {
             .iter()
             .chain(&change.departures.late);
         let all = described.chain(leaving.map(|one| (one.workload, &one.member)));
-        all.filter(|(_, one)| observed.runs(one)).collect()
+        all.filter(|(_, one)| observed.is_running(one)).collect()
     }
 
     /// While members are missing, their alerts begin to fire one by one.
     pub(crate) fn watches_alerts(&self, observed: &Observed, change: &Change<'_>) -> bool {
         changes_complete_cluster(observed, change)
-            && self.without.is_empty()
+            && self.down_hosts.is_empty()
             && !self.pass.switches_clients()
             && !self.resumes_with_a_gap(observed)
     }
@@ -100,7 +101,7 @@ impl Planner<'_> {
         observed: &Observed,
         change: &Change<'_>,
     ) -> bool {
-        changes_complete_cluster(observed, change) && !self.pass.moves()
+        changes_complete_cluster(observed, change) && !self.pass.changes_encryption()
     }
 }
 
@@ -108,7 +109,7 @@ fn changes_complete_cluster(observed: &Observed, change: &Change<'_>) -> bool {
     !change.affected_hosts.is_empty()
         && observed.former_hosts.is_empty()
         && !change.departures.leaves_members_missing()
-        && change.blank.is_empty()
+        && change.empty_members.is_empty()
         && observed
             .hosts
             .values()
@@ -116,7 +117,7 @@ fn changes_complete_cluster(observed: &Observed, change: &Change<'_>) -> bool {
 }
 
 /// The members that remain alone in a store whose other members still run. Such a store has no command that switches over.
-fn last_members<'c>(
+fn sole_survivors<'c>(
     plan: &'c Plan,
     change: &'c Change<'c>,
 ) -> impl Iterator<Item = (&'c Workload, &'c Member)> {
@@ -132,7 +133,7 @@ fn last_members<'c>(
 }
 
 /// Each with the host that it leaves. Their successors start empty, so a primary has to vouch for the data.
-fn replicas_that_move<'c>(
+fn moving_replicas<'c>(
     change: &'c Change<'c>,
 ) -> impl Iterator<Item = (&'c Workload, &'c Member, &'c str)> {
     let alive = change

@@ -7,9 +7,9 @@ use lurus_spec::plan::{Member, Workload};
 use lurus_spec::targets::hosts::Hosts;
 
 use super::change::{self, Change};
-use super::empty_start::needed;
+use super::empty_start::required_components;
 use super::member_lists::ListChange;
-use super::moving::Moving;
+use super::moving::MovePlanner;
 use super::roles::Roles;
 use super::steps::{Builder, due_migrations, share_certificates};
 use super::{Planner, membership};
@@ -33,18 +33,18 @@ impl Builder<'_> {
             Phase::AwaitEncryptedClients | Phase::TryCertificate | Phase::KeepOut
                 if self.hosts.is_empty() => {}
             Phase::AwaitEncryptedClients => self.add([planner.pass.precheck(&Hosts, plan)]),
-            Phase::TryCertificate => self.add(self.roles.canary.clone()),
+            Phase::TryCertificate => self.add(self.roles.canary_stage.clone()),
             Phase::KeepOut => self.add([planner.keep_drained(change, &BTreeSet::new())]),
             Phase::SendFiles => self.send_files(),
-            Phase::FetchImages => self.images(true),
+            Phase::FetchImages => self.distribute_images(true),
             Phase::Validate => self.validate(),
-            Phase::OpenFirewalls => self.open_firewalls(&work.opened),
+            Phase::OpenFirewalls => self.open_firewalls(&work.firewalls_to_open),
             Phase::SetUpSystems => {
                 for set_up in &work.set_ups {
-                    self.systems(&set_up.hosts, set_up.has_firewall);
+                    self.set_up_systems(&set_up.hosts, set_up.has_firewall);
                 }
             }
-            Phase::FetchImagesOfNewHosts => self.images(false),
+            Phase::FetchImagesOfNewHosts => self.distribute_images(false),
             Phase::StopClients => {
                 let starts = self.empty_starts.iter();
                 self.stages
@@ -59,9 +59,9 @@ impl Builder<'_> {
             }
             Phase::PrepareStores => self.prepare_stores(),
             Phase::AnnounceAddresses => self.update(&work.announcements),
-            Phase::FenceOldAddresses => self.systems(&work.fenced, true),
+            Phase::FenceOldAddresses => self.set_up_systems(&work.fenced, true),
             Phase::UpdateComponents => self.update(&work.batches),
-            Phase::CloseFirewalls => self.systems(&work.closed, true),
+            Phase::CloseFirewalls => self.set_up_systems(&work.firewalls_to_close, true),
             Phase::OrderCertificates => self.order_certificates(),
             Phase::Verify => self.verify(),
             Phase::Finish => self.finish(),
@@ -74,14 +74,19 @@ impl Builder<'_> {
                 planner.redrain(observed, change),
             ]),
             Phase::NoteDeployment => self.add([
-                planner.caught_up(observed),
+                planner.mark_caught_up(observed),
                 planner.share_settings(observed, change),
             ]),
             Phase::RemoveFormerHosts => {
                 self.add(self.moving.decommission(record));
-                let has_shrunk =
-                    |group: &Workload| change.before.members_of(group) > record.members_of(group);
-                self.add(self.moving.turnover().after_leaving(has_shrunk));
+                let has_shrunk = |group: &Workload| {
+                    change.deployed_record.member_count(group) > record.member_count(group)
+                };
+                self.add(
+                    self.moving
+                        .membership_change()
+                        .post_removal_stages(has_shrunk),
+                );
             }
         }
     }
@@ -91,12 +96,12 @@ impl Builder<'_> {
     }
 
     /// By component, what takes the lead from the members that leave.
-    pub(super) fn switchovers(&self) -> BTreeMap<Name, Stage> {
-        let is_there = |member: &Member| {
+    pub(super) fn switchover_stages(&self) -> BTreeMap<Name, Stage> {
+        let is_present = |member: &Member| {
             let mut early = self.change.departures.early.iter();
-            self.observed.runs(member) && early.all(|one| one.member.name != member.name)
+            self.observed.is_running(member) && early.all(|one| one.member.name != member.name)
         };
-        membership::switchovers(self.plan, self.change.previous_records(), is_there)
+        membership::switchover_stages(self.plan, self.change.previous_records(), is_present)
     }
 }
 
@@ -108,27 +113,29 @@ impl Planner<'_> {
         roles: &Roles,
     ) -> Vec<Stage> {
         let plan = self.plan;
-        self.order(observed, &mut change);
+        self.reorder_batches(observed, &mut change);
         let empty_starts = self.empty_starts(observed);
         if !empty_starts.is_empty() {
-            let (needed, work) = (needed(plan, &empty_starts), &mut change.work);
+            let (needed, work) = (required_components(plan, &empty_starts), &mut change.work);
             for batches in [&mut work.announcements, &mut work.batches] {
                 batches.retain(|batch| needed.contains(batch.component));
             }
         }
-        let moving = Moving {
+        let moving = MovePlanner {
             plan,
             observed,
             departures: &change.departures,
             leaders: &roles.leaders,
         };
-        let mut arrivals = moving.turnover().arrivals(&change.resumed);
-        arrivals.retain(|name, _| {
+        let mut join_stages = moving.membership_change().join_stages(&change.resumed);
+        join_stages.retain(|name, _| {
             plan.workload(name).is_none_or(|group| {
-                !membership::becomes_a_cluster(group, change.before.members_of(group))
+                !membership::becomes_a_cluster(group, change.deployed_record.member_count(group))
             })
         });
-        change::start_after_exchange(&mut change.work.batches, |name| arrivals.contains_key(name));
+        change::start_after_exchange(&mut change.work.batches, |name| {
+            join_stages.contains_key(name)
+        });
         let mut hosts = observed.by_name();
         hosts.retain(|host, _| change.affected_hosts.contains(*host));
         let mut builder = Builder {
@@ -139,21 +146,21 @@ impl Planner<'_> {
             roles,
             moving,
             hosts,
-            runtime: HostsRuntime::new(plan, self.timeout).without(self.without),
-            arrivals,
+            runtime: HostsRuntime::new(plan, self.readiness_timeout).without_hosts(self.down_hosts),
+            join_stages,
             migrations: due_migrations(self, &change.work.batches),
             stages: Vec::new(),
-            prepared: 0,
-            updated: BTreeSet::new(),
-            started: BTreeMap::new(),
-            released: Vec::new(),
+            preparation_stage_count: 0,
+            updated_components: BTreeSet::new(),
+            started_members: BTreeMap::new(),
+            released_instances: Vec::new(),
             empty_starts,
         };
         builder.runtime.unready = observed.unready();
         if builder.is_first_start() {
             // No load balancer has anything drained, so none is told.
             let all = Vec::from_iter(builder.hosts.keys().map(ToString::to_string));
-            builder.runtime = builder.runtime.without(&all);
+            builder.runtime = builder.runtime.without_hosts(&all);
         }
         for phase in Phase::ALL {
             builder.phase(*phase);
@@ -166,7 +173,7 @@ impl Planner<'_> {
         moving.vacate_before_set_ups(&mut stages);
         if let Some(first) = stages.first_mut() {
             first.notes.extend(moving.losses());
-            first.notes.extend(change.waived.iter().cloned());
+            first.notes.extend(change.waiver_notes.iter().cloned());
         }
         stages
     }
@@ -177,7 +184,7 @@ impl Planner<'_> {
             let mut lists = change.lists.iter();
             match lists.any(|list| list.group.name == group.name) {
                 true => 0,
-                false => change.before.members_of(group),
+                false => change.deployed_record.member_count(group),
             }
         })
     }

@@ -15,32 +15,33 @@ use lurus_spec::settings::NAME;
 use lurus_spec::targets::hosts::Hosts;
 
 pub(super) use self::acme::share_certificates;
-pub(super) use self::migrations::due as due_migrations;
+pub(super) use self::migrations::pending_migrations as due_migrations;
 use super::change::Change;
 use super::empty_start::EmptyStart;
 use super::member_lists::ListChange;
 use super::membership_steps::JoinStages;
-use super::moving::Moving;
+use super::moving::MovePlanner;
 use super::roles::Roles;
 use super::{FactsByHost, Planner, certificates, membership};
 use crate::backend::drain;
 use crate::backend::runtime::{
-    ANY, HostsRuntime, Runtime as _, set_up, wait_ready, wait_serving, watch_uptime,
+    ANY_READY_KIND, HostsRuntime, Runtime as _, set_up, wait_ready, wait_serving, watch_uptime,
 };
 use crate::changes::phases::{Update, UpdateStep};
-use crate::changes::proxies::watches;
+use crate::changes::proxies::checks_other_components;
 use crate::observe::facts::group_of;
 use crate::observe::hosts::Observed;
 use crate::planner::migration::Migrations;
 use crate::planner::restart::RollingRestart;
-use crate::safety::healthy;
-use crate::step::{Action, Instance, Reason, Restart, Stage, Step, Subject};
+use crate::safety::health_gate;
+use crate::step::{Action, Instance, Restart, RestartReason, Stage, Step, Subject};
 
 impl<'p> Builder<'p> {
     pub(super) fn send_files(&mut self) {
         let send = self.hosts.iter().map(|(host, facts)| {
             // The next rollout has to know what the hosts were described as.
-            let line = Hosts::send(self.plan, host, NAME, facts.has_docker.then_some("judge"));
+            let line =
+                Hosts::stage_files(self.plan, host, NAME, facts.has_docker.then_some("judge"));
             Step::new(Action::SendFiles(host.to_string()), vec![line])
         });
         let mut send = Stage::of(send.collect());
@@ -60,15 +61,16 @@ impl<'p> Builder<'p> {
         let changed: BTreeSet<&Name> = self.batches().map(|batch| batch.component).collect();
         let tried = self.plan.members().filter_map(|(workload, member)| {
             let (name, facts) = (&member.name, self.hosts.get(member.host.as_str())?);
-            let is_meant = changed.contains(&workload.component) && facts.runs(name.as_str());
+            let is_affected =
+                changed.contains(&workload.component) && facts.is_running(name.as_str());
             Some(Step::new(
                 Action::Validate(name.to_string()),
-                vec![Hosts::config_check(self.plan, workload, member).filter(|_| is_meant)?],
+                vec![Hosts::config_check(self.plan, workload, member).filter(|_| is_affected)?],
             ))
         });
         let tried = tried.collect();
         self.stages.push(Stage::of(tried));
-        self.prepared = self.stages.len();
+        self.preparation_stage_count = self.stages.len();
     }
 
     fn member(&self, name: &str) -> Option<(&'p Workload, &'p Member)> {
@@ -83,24 +85,24 @@ impl<'p> Builder<'p> {
     }
 
     /// The components that have a turn of this kind.
-    fn updated(&self, update: Update) -> BTreeSet<&'p Name> {
+    fn components_with_batch(&self, update: Update) -> BTreeSet<&'p Name> {
         let batches = self.batches().filter(|batch| batch.update == update);
         batches.map(|batch| batch.component).collect()
     }
 
     pub(super) fn open_firewalls(&mut self, hosts: &[String]) {
         let steps = hosts.iter().map(|host| {
-            let lines = vec![Hosts::let_in(self.plan, host)];
+            let lines = vec![Hosts::add_firewall_rules(self.plan, host)];
             Step::new(Action::OpenFirewall(host.clone()), lines)
         });
         self.stages.push(Stage::of(steps.collect()));
     }
 
     pub(super) fn prepare_stores(&mut self) {
-        let mut stages = Vec::from_iter(self.switchovers().into_values());
+        let mut stages = Vec::from_iter(self.switchover_stages().into_values());
         let leaves = self.planner.removal_stages(self.change);
         stages.extend(self.moving.with_handovers(leaves));
-        stages.push(self.planner.pass.orders(&Hosts, self.plan));
+        stages.push(self.planner.pass.cluster_wide_stage(&Hosts, self.plan));
         if self.batches().next().is_some() && !stages.iter().all(Stage::is_empty) {
             // The files say to whoever goes on after an interruption that this has begun.
             self.add_single_step(Action::InstallAllFiles, self.install_all());
@@ -118,7 +120,7 @@ impl<'p> Builder<'p> {
     pub(super) fn update(&mut self, batches: &'p [UpdateStep<'p>]) {
         let is_first_start = self.is_first_start();
         let is_joint = |batch: &UpdateStep<'_>| is_first_start && batch.update == Update::Restart;
-        let (mut copies, mut has_started) = (self.moving.copies(), BTreeSet::new());
+        let (mut copies, mut has_started) = (self.moving.deferred_copies(), BTreeSet::new());
         for joint in batches.chunk_by(|one, next| is_joint(one) && is_joint(next)) {
             let [batch] = joint else {
                 self.start_together(joint);
@@ -126,13 +128,13 @@ impl<'p> Builder<'p> {
             };
             let component = batch.component;
             if batch.starts_members() && has_started.insert(component) {
-                let due = copies.extract_if(.., |(owner, _)| owner == component);
-                self.add(due.map(|(_, stage)| stage));
-                let arrival = self.arrivals.get(component).cloned();
+                let pending_copies = copies.extract_if(.., |(owner, _)| owner == component);
+                self.add(pending_copies.map(|(_, stage)| stage));
+                let arrival = self.join_stages.get(component).cloned();
                 self.add(arrival.unwrap_or_default().before_start);
                 self.migrate(component);
             }
-            if self.updated.insert(component) {
+            if self.updated_components.insert(component) {
                 self.seed_certificates(component);
             }
             self.add_batch(batch);
@@ -143,14 +145,14 @@ impl<'p> Builder<'p> {
         let (component, lines) = (batch.component, batch.lines.clone());
         match batch.update {
             Update::Restart => self.start(component, &batch.hosts),
-            Update::Exchange => self.exchange(component, &batch.hosts),
+            Update::Exchange => self.replace_members(component, &batch.hosts),
             Update::Reload => {
                 let lines = [self.install_all(), lines].concat();
                 self.add_single_step(Action::Reload(component.to_string()), lines);
             }
             Update::Configure => {
                 let mut stage = Stage::single_step(Action::Configure(component.to_string()), lines);
-                let started = self.started.values().flatten();
+                let started = self.started_members.values().flatten();
                 let mut started = started.filter_map(|name| self.member(name));
                 if started.any(|(workload, _)| workload.component == *component) {
                     stage.notes.push(format!(
@@ -163,12 +165,12 @@ impl<'p> Builder<'p> {
         }
     }
 
-    fn exchange(&mut self, component: &Name, hosts: &[(String, Vec<String>)]) {
+    fn replace_members(&mut self, component: &Name, hosts: &[(String, Vec<String>)]) {
         for (host, members) in hosts {
-            let mut members = self.restarts(host, members, Reason::Replacement);
+            let mut members = self.restarts(host, members, RestartReason::Replacement);
             self.join_lists(&mut members);
             self.restart(component, &members);
-            let orphans = self.orphans(host);
+            let orphans = self.orphan_removals(host);
             let last = self.stages.last_mut();
             if let Some(step) = last.and_then(|stage| stage.steps.first_mut())
                 && let Action::Restart(_, _, replaced) = &mut step.action
@@ -176,23 +178,27 @@ impl<'p> Builder<'p> {
                 *replaced = orphans;
             }
         }
-        if !self.arrivals.contains_key(component) {
+        if !self.join_stages.contains_key(component) {
             self.await_health(component);
         }
     }
 
     /// Sets up the systems of hosts: one at a time, unless nothing runs there yet.
-    pub(super) fn systems(&mut self, hosts: &[String], filter: bool) {
+    pub(super) fn set_up_systems(&mut self, hosts: &[String], filter: bool) {
         let mut fresh = Stage::default();
         for host in hosts {
             let mut lines = match filter {
                 true => vec![
-                    Hosts::roll(self.plan, host, "set-up"),
-                    Hosts::confirm(self.plan, host),
+                    Hosts::run_rollout_step(self.plan, host, "set-up"),
+                    Hosts::confirm_firewall(self.plan, host),
                 ],
-                false => vec![Hosts::roll(self.plan, host, "set-up old-filter")],
+                false => vec![Hosts::run_rollout_step(
+                    self.plan,
+                    host,
+                    "set-up old-filter",
+                )],
             };
-            lines.extend(Hosts::name_hosts(self.plan, host));
+            lines.extend(Hosts::update_etc_hosts(self.plan, host));
             let mut stage = Stage::single_step(Action::SetUp(host.clone()), lines);
             let notes = self.roles.notes.get(host).into_iter().flatten();
             stage.notes = notes.map(|note| format!("{host}: {note}")).collect();
@@ -211,13 +217,13 @@ impl<'p> Builder<'p> {
     fn start(&mut self, component: &Name, hosts: &[(String, Vec<String>)]) {
         let hosts: Vec<Vec<Restart<'p>>> = hosts
             .iter()
-            .map(|(host, members)| self.restarts(host, members, Reason::Changed))
+            .map(|(host, members)| self.restarts(host, members, RestartReason::Changed))
             .collect();
-        self.resume(component);
+        self.await_resumed(component);
         let mut others = Vec::new();
         let (mut joining, mut hosts): (Vec<_>, Vec<_>) = hosts
             .into_iter()
-            .partition(|members| members.iter().any(|one| self.list_of(one).is_some()));
+            .partition(|members| members.iter().any(|one| self.list_to_join(one).is_some()));
         joining.sort_by_key(|members| members[0].member.index);
         if !joining.is_empty() {
             // A store admits nobody while one of its voters is down.
@@ -229,7 +235,7 @@ impl<'p> Builder<'p> {
             self.restart(component, &members);
         }
         for members in hosts {
-            let joins = self.joins(&members);
+            let joins = self.join_commands(&members);
             if joins.is_empty() {
                 others.extend(members);
                 continue;
@@ -242,7 +248,7 @@ impl<'p> Builder<'p> {
             self.add_single_step(action, install.into_iter().chain(joins).collect());
             self.restart(component, &members);
         }
-        let arrival = self.arrivals.get(component).cloned();
+        let arrival = self.join_stages.get(component).cloned();
         if let Some(arrival) = &arrival {
             // A task may be what lets the new members in.
             for one in &mut others {
@@ -254,13 +260,13 @@ impl<'p> Builder<'p> {
         }
         self.restart(component, &others);
         // A rolling restart may have given the lead to a member that leaves.
-        self.add(self.switchovers().remove(component));
+        self.add(self.switchover_stages().remove(component));
         self.await_health(component);
         self.add(arrival.unwrap_or_default().when_healthy);
     }
 
     /// The list that a member has to join.
-    fn list_of(&self, one: &Restart<'_>) -> Option<&ListChange<'_>> {
+    fn list_to_join(&self, one: &Restart<'_>) -> Option<&ListChange<'_>> {
         self.change
             .lists
             .iter()
@@ -270,54 +276,66 @@ impl<'p> Builder<'p> {
     /// Lets members of one host join their stores. They then only have to become ready.
     fn join_lists(&mut self, members: &mut [Restart<'p>]) {
         for one in members {
-            if let Some(mut step) = self.list_of(one).and_then(|list| list.join(one.member)) {
+            if let Some(mut step) = self
+                .list_to_join(one)
+                .and_then(|list| list.join(one.member))
+            {
                 step.lines.splice(..0, self.runtime.install(one.host()));
                 self.stages.push(step.into_stage());
                 one.is_running = false;
-                if one.reason == Reason::Forced {
-                    one.reason = Reason::Changed;
+                if one.reason == RestartReason::Forced {
+                    one.reason = RestartReason::Changed;
                 }
             }
         }
     }
 
     /// These members of a host, each with the reason for its restart.
-    fn restarts(&self, host: &str, members: &[String], reason: Reason) -> Vec<Restart<'p>> {
+    fn restarts(&self, host: &str, members: &[String], reason: RestartReason) -> Vec<Restart<'p>> {
         let facts = self.hosts.get(host);
         let restarts = members.iter().filter_map(|name| {
             let (workload, member) = self.member(name)?;
             let exists = facts.is_some_and(|facts| facts.has_container(name));
-            let is_forced = (exists && self.change.forced.contains(name))
+            let is_forced = (exists && self.change.force_recreated.contains(name))
                 || facts.is_some_and(|facts| facts.has_replaced_image(name));
             // Broken instances go first, so that the healthy ones serve meanwhile.
-            let mut broken = facts.into_iter().flat_map(|facts| facts.broken());
+            let mut broken = facts
+                .into_iter()
+                .flat_map(|facts| facts.broken_containers());
             let is_down = workload.connections.is_some()
                 && broken.any(|(made, _)| made.container.service == *name);
             Some(Restart {
                 workload,
                 member,
-                reason: if is_forced { Reason::Forced } else { reason },
-                is_running: !is_down && facts.is_some_and(|facts| facts.runs(name)),
+                reason: if is_forced {
+                    RestartReason::Forced
+                } else {
+                    reason
+                },
+                is_running: !is_down && facts.is_some_and(|facts| facts.is_running(name)),
             })
         });
         restarts.collect()
     }
 
     fn restart(&mut self, component: &Name, members: &[Restart<'p>]) {
-        let stages = self.rolling(component).stages(members);
+        let stages = self.rolling_restart(component).stages(members);
         self.stages.extend(stages);
-        self.released
+        self.released_instances
             .extend(members.iter().filter(|one| one.is_release()));
         for one in members
             .iter()
             .filter(|one| !matches!(one.workload.kind, Kind::Scheduled(_)))
         {
-            let started = self.started.entry(one.host().to_owned()).or_default();
+            let started = self
+                .started_members
+                .entry(one.host().to_owned())
+                .or_default();
             started.push(one.name().to_owned());
         }
     }
 
-    fn rolling<'a>(&'a self, component: &'a Name) -> RollingRestart<'a> {
+    fn rolling_restart<'a>(&'a self, component: &'a Name) -> RollingRestart<'a> {
         RollingRestart {
             runtime: &self.runtime,
             component,
@@ -327,7 +345,7 @@ impl<'p> Builder<'p> {
     }
 
     /// Waits for the members that an interrupted rollout has started: one that was never ready would else be passed over.
-    fn resume(&mut self, component: &Name) {
+    fn await_resumed(&mut self, component: &Name) {
         let resumed = self.plan.members().filter(|(workload, member)| {
             // A scheduled task has no container between its runs.
             let has_container = !matches!(workload.kind, Kind::Scheduled(_));
@@ -337,14 +355,21 @@ impl<'p> Builder<'p> {
         });
         let steps = resumed.map(|(workload, member)| {
             let (name, host) = (member.name.as_str(), member.host.as_str());
-            let serves = wait_serving(self.plan, workload, member, self.planner.timeout);
-            let serves =
-                serves.or_else(|| watch_uptime(self.plan, workload, member, self.planner.timeout));
+            let serves = wait_serving(self.plan, workload, member, self.planner.readiness_timeout);
+            let serves = serves.or_else(|| {
+                watch_uptime(self.plan, workload, member, self.planner.readiness_timeout)
+            });
             let instance = (workload, member);
-            let set_up = set_up(&Hosts, self.plan, host, instance, self.planner.timeout);
-            let ready = wait_ready(self.plan, host, &[name], ANY);
+            let set_up = set_up(
+                &Hosts,
+                self.plan,
+                host,
+                instance,
+                self.planner.readiness_timeout,
+            );
+            let ready = wait_ready(self.plan, host, &[name], ANY_READY_KIND);
             let waits = [serves, set_up, ready].into_iter().flatten();
-            let put_back = drain::undrain(&Hosts, self.plan, &[member], self.planner.without);
+            let put_back = drain::undrain(&Hosts, self.plan, &[member], self.planner.down_hosts);
             Step::new(
                 Action::Resume(Subject::of(workload, member)),
                 waits.chain(put_back).collect(),
@@ -355,7 +380,7 @@ impl<'p> Builder<'p> {
     }
 
     /// The lines that let members of a host into a group which ran without them. One that has a container has joined, and may have data.
-    fn joins(&self, members: &[Restart<'_>]) -> Vec<String> {
+    fn join_commands(&self, members: &[Restart<'_>]) -> Vec<String> {
         if members.iter().any(|one| one.is_running) {
             return Vec::new();
         }
@@ -372,7 +397,7 @@ impl<'p> Builder<'p> {
             |&Restart {
                  workload, member, ..
              }| {
-                let before = self.change.before.members_of(workload);
+                let before = self.change.deployed_record.member_count(workload);
                 let is_new = before > 0 && usize::try_from(member.index).ok()? > before;
                 let joining = match is_new {
                     true => workload.membership.admit.get(&member.name),
@@ -380,9 +405,9 @@ impl<'p> Builder<'p> {
                         .membership
                         .readmit
                         .get(&member.name)
-                        .filter(|_| self.change.blank.contains(member.name.as_str())),
+                        .filter(|_| self.change.empty_members.contains(member.name.as_str())),
                 };
-                membership::joins(self.plan, member, joining?)
+                membership::join_commands(self.plan, member, joining?)
             },
         );
         joins.flatten().collect()
@@ -390,7 +415,7 @@ impl<'p> Builder<'p> {
 
     /// A component that watches others can pass its check only at the end.
     fn await_health(&mut self, component: &Name) {
-        self.add((!watches(self.plan, component)).then(|| healthy(component)));
+        self.add((!checks_other_components(self.plan, component)).then(|| health_gate(component)));
     }
 
     fn add_single_step(&mut self, action: Action, lines: Vec<String>) {
@@ -398,7 +423,7 @@ impl<'p> Builder<'p> {
     }
 
     /// What `--remove-orphans` does on a host to members without data. Those with data have stages of their own before it.
-    fn orphans(&self, host: &str) -> Vec<Subject> {
+    fn orphan_removals(&self, host: &str) -> Vec<Subject> {
         let containers = self
             .hosts
             .get(host)
@@ -417,29 +442,32 @@ impl<'p> Builder<'p> {
     }
 
     pub(super) fn verify(&mut self) {
-        for component in self.updated(Update::Configure) {
+        for component in self.components_with_batch(Update::Configure) {
             self.await_health(component);
         }
-        let restarted = self.updated(Update::Restart).into_iter();
-        let watchers = restarted.filter(|component| watches(self.plan, component));
+        let restarted = self.components_with_batch(Update::Restart).into_iter();
+        let watchers = restarted.filter(|component| checks_other_components(self.plan, component));
         self.stages.push(Stage::of(
-            watchers.flat_map(|own| healthy(own).steps).collect(),
+            watchers.flat_map(|own| health_gate(own).steps).collect(),
         ));
         // The last moment at which the hosts have the former files.
         for own in self
-            .released
+            .released_instances
             .chunk_by(|one, next| one.workload.component == next.workload.component)
         {
             let stage = self
-                .rolling(&own[0].workload.component)
-                .no_crashes(own, false);
+                .rolling_restart(&own[0].workload.component)
+                .crash_check_stage(own, false);
             self.stages.push(stage);
         }
     }
 
     pub(super) fn finish(&mut self) {
-        let verifications =
-            certificates::verifications(self.plan, &self.observed.by_name(), self.planner.secrets);
+        let verifications = certificates::verification_commands(
+            self.plan,
+            &self.observed.by_name(),
+            self.planner.secrets,
+        );
         let steps = self.hosts.iter().map(|(host, facts)| {
             let mut lines = Vec::from_iter(self.runtime.install(host));
             let is_left = |name: &str| {
@@ -452,20 +480,29 @@ impl<'p> Builder<'p> {
                 .iter()
                 .any(|made| is_left(&made.container.service))
             {
-                lines.push(Hosts::rest(self.plan, host));
+                lines.push(Hosts::finish_change(self.plan, host));
             }
             // Docker may not know yet what their own checks have said.
-            let started = self.started.get(*host).into_iter().flatten();
+            let started = self.started_members.get(*host).into_iter().flatten();
             let started: Vec<&str> = started.map(String::as_str).collect();
-            let waits = Vec::from_iter(wait_ready(self.plan, host, &started, ANY));
-            lines.extend(match self.released.iter().find(|one| one.host() == *host) {
-                Some(released) => self.runtime.batch_calls(released, Vec::new(), waits),
-                None => waits,
-            });
+            let waits = Vec::from_iter(wait_ready(self.plan, host, &started, ANY_READY_KIND));
+            lines.extend(
+                match self
+                    .released_instances
+                    .iter()
+                    .find(|one| one.host() == *host)
+                {
+                    Some(released) => self.runtime.batch_calls(released, Vec::new(), waits),
+                    None => waits,
+                },
+            );
             // Before `done`, so that the next rollout repeats a renewal that failed.
             lines.extend(verifications.get(*host).into_iter().flatten().cloned());
-            lines.push(Hosts::roll(self.plan, host, "done"));
-            Step::new(Action::Finish(host.to_string(), self.orphans(host)), lines)
+            lines.push(Hosts::run_rollout_step(self.plan, host, "done"));
+            Step::new(
+                Action::Finish(host.to_string(), self.orphan_removals(host)),
+                lines,
+            )
         });
         let steps = steps.collect();
         self.stages.push(Stage::of(steps));
@@ -479,21 +516,21 @@ pub(super) struct Builder<'a> {
     pub(super) observed: &'a Observed,
     pub(super) change: &'a Change<'a>,
     pub(super) roles: &'a Roles,
-    pub(super) moving: Moving<'a, 'a>,
+    pub(super) moving: MovePlanner<'a, 'a>,
     /// The hosts that get files, also those on which no member changes.
     pub(super) hosts: FactsByHost<'a>,
     pub(super) runtime: HostsRuntime<'a>,
     /// By component.
-    pub(super) arrivals: BTreeMap<Name, JoinStages>,
+    pub(super) join_stages: BTreeMap<Name, JoinStages>,
     pub(super) migrations: Migrations<'a>,
     pub(super) stages: Vec<Stage>,
     /// The number of stages that change nothing yet.
-    pub(super) prepared: usize,
+    pub(super) preparation_stage_count: usize,
     /// The components that have had a turn.
-    pub(super) updated: BTreeSet<&'a Name>,
+    pub(super) updated_components: BTreeSet<&'a Name>,
     /// The members that restart, by host.
-    pub(super) started: BTreeMap<String, Vec<String>>,
+    pub(super) started_members: BTreeMap<String, Vec<String>>,
     pub(super) empty_starts: Vec<EmptyStart<'a>>,
     /// The instances that get a new version.
-    pub(super) released: Vec<Restart<'a>>,
+    pub(super) released_instances: Vec<Restart<'a>>,
 }

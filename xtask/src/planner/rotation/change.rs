@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use lurus_spec::plan::{Kind, Plan, Secret};
 
-use super::steps::{Phase, Recreation, Task, explained, stages};
+use super::steps::{Phase, Recreation, Task, client_impact, stages};
 use super::temporary;
 use crate::system::target::On;
 use crate::system::terminal::{HEADING, WIDTH, wrap};
@@ -13,18 +13,18 @@ use crate::system::terminal::{HEADING, WIDTH, wrap};
 pub(crate) struct Change<'p> {
     pub(crate) secret: &'p Secret,
     /// Its variable.
-    pub(crate) name: String,
+    pub(crate) variable: String,
     /// Whether an application may have encrypted stored data with it.
-    pub(crate) is_key: bool,
+    pub(crate) is_encryption_key: bool,
     /// Whether an earlier run has stored the new value.
     pub(crate) is_resumed: bool,
     /// Whether that run has also copied it, which it does only after the data store has accepted it.
     pub(crate) is_distributed: bool,
     /// The members that it has recreated with it.
-    pub(crate) finished: BTreeSet<String>,
+    pub(crate) finished_members: BTreeSet<String>,
     pub(super) stages: Vec<Phase<'p>>,
     /// What clients notice.
-    explains: String,
+    client_impact: String,
 }
 
 impl<'p> Change<'p> {
@@ -32,22 +32,22 @@ impl<'p> Change<'p> {
         let usual = stages(plan, secret);
         let (mut explains, stages) = match plan.temporary_logins.get(&secret.name) {
             Some(login) if on == On::Hosts => temporary::phases(secret, login, &usual),
-            Some(_) | None => (explained(plan, secret), usual),
+            Some(_) | None => (client_impact(plan, secret), usual),
         };
-        let name = secret.name.env_name().to_string();
-        let is_key = plan.data_secrets.keys.contains(&name);
-        if is_key {
+        let variable = secret.name.env_name().to_string();
+        let is_encryption_key = plan.data_secrets.keys.contains(&variable);
+        if is_encryption_key {
             explains += " The new key cannot decrypt what the application has encrypted with the old one, which is kept in the secrets file.";
         }
         Self {
             secret,
-            name,
-            is_key,
+            variable,
+            is_encryption_key,
             is_resumed: false,
             is_distributed: false,
-            finished: BTreeSet::new(),
+            finished_members: BTreeSet::new(),
             stages,
-            explains,
+            client_impact: explains,
         }
     }
 
@@ -62,9 +62,11 @@ impl<'p> Change<'p> {
 
     /// What happens, in which order, and what clients notice.
     pub(crate) fn text(&self) -> String {
-        let Self { secret, name, .. } = self;
-        let mut text = format!("{HEADING}{name}{HEADING:#}: {}\n", secret.purpose);
-        text += &wrap(&self.explains, "  ", WIDTH);
+        let Self {
+            secret, variable, ..
+        } = self;
+        let mut text = format!("{HEADING}{variable}{HEADING:#}: {}\n", secret.purpose);
+        text += &wrap(&self.client_impact, "  ", WIDTH);
         for (number, Phase { description, steps }) in (1..).zip(&self.stages) {
             let members = steps.iter().map(|step| match step.workload.kind {
                 Kind::Service | Kind::Task { .. } => step.member.name.to_string(),

@@ -8,10 +8,10 @@ use lurus_spec::plan::{Kind, Member, Plan, Workload};
 
 use super::order::{SharedTask, ordered_steps};
 use super::steps::{Recreation, Task};
-use super::{Change, Planner, all_pass, command};
+use super::{Change, Planner, health_check_stage, rotate_command};
 use crate::safety::CheckedPlan;
-use crate::safety::rotation::{Situation, ensure_any_rotated, ensure_healthy, see_status};
-use crate::step::{Action, Reason, Stage};
+use crate::safety::rotation::{Situation, ensure_any_rotated, ensure_healthy, status_advice};
+use crate::step::{Action, RestartReason, Stage};
 use crate::system::outcome::Failure;
 use crate::system::target::On;
 
@@ -25,14 +25,14 @@ pub(crate) struct Passwords<'p> {
 /// It names changes by their places in [`Passwords::changes`].
 pub(crate) struct Round<'p> {
     pub(crate) number: String,
-    work: Work<'p>,
+    work: RoundWork<'p>,
     /// The changes that it is for.
-    pub(crate) of: Vec<usize>,
+    pub(crate) change_indices: Vec<usize>,
     /// The changes that are complete after it.
-    pub(crate) completed: Vec<usize>,
+    pub(crate) completed_changes: Vec<usize>,
 }
 
-enum Work<'p> {
+enum RoundWork<'p> {
     Skip,
     /// A command in one member reads the new and the old value.
     Exec(Task<'p>, &'p [String]),
@@ -43,25 +43,25 @@ enum Work<'p> {
 }
 
 impl<'p> Round<'p> {
-    fn new(number: String, work: Work<'p>, of: &[usize]) -> Self {
+    fn new(number: String, work: RoundWork<'p>, change_indices: &[usize]) -> Self {
         Self {
             number,
             work,
-            of: of.to_vec(),
-            completed: Vec::new(),
+            change_indices: change_indices.to_vec(),
+            completed_changes: Vec::new(),
         }
     }
 
     /// Whether the copies of the target need the new values before it.
     pub(crate) fn needs_copies(&self) -> bool {
-        matches!(self.work, Work::Recreate(..))
+        matches!(self.work, RoundWork::Recreate(..))
     }
 
     /// Whether a member that has restarted in it is finished with its changes.
     pub(crate) fn finishes_members(&self) -> bool {
         matches!(
             self.work,
-            Work::Recreate(Recreation::Usual | Recreation::Deferred, _)
+            RoundWork::Recreate(Recreation::Usual | Recreation::Deferred, _)
         )
     }
 }
@@ -71,28 +71,30 @@ impl<'p> Passwords<'p> {
     pub(crate) fn new(
         plan: &Plan,
         on: On,
-        seen: &Situation,
+        situation: &Situation,
         mut changes: Vec<Change<'p>>,
     ) -> Result<Self, Failure> {
         // The usual ones then follow each other, and can share their restarts.
         changes.sort_by_key(Change::restarts_as_usual);
         let postponed =
-            Vec::from_iter(changes.extract_if(.., |change| is_unreachable(change, seen)));
+            Vec::from_iter(changes.extract_if(.., |change| is_unreachable(change, situation)));
         for change in &mut changes {
             for phase in &mut change.stages {
-                phase.steps.retain(|task| seen.takes_part(task.member));
+                phase
+                    .steps
+                    .retain(|task| situation.is_participating(task.member));
             }
         }
-        settle_deferred(&mut changes);
+        prune_deferred_restarts(&mut changes);
         let passwords = Self {
             rounds: rounds(&changes),
             changes,
             postponed,
         };
         if passwords.changes.is_empty() && !passwords.is_resumed() {
-            ensure_any_rotated(passwords.skipped())?;
+            ensure_any_rotated(passwords.postponed_notes())?;
         } else {
-            passwords.ensure_ready(plan, on, seen)?;
+            passwords.ensure_ready(plan, on, situation)?;
         }
         Ok(passwords)
     }
@@ -103,12 +105,12 @@ impl<'p> Passwords<'p> {
     }
 
     /// A sentence for each postponed change.
-    pub(crate) fn skipped(&self) -> Vec<String> {
+    pub(crate) fn postponed_notes(&self) -> Vec<String> {
         let sentences = self.postponed.iter().map(|change| {
             format!(
                 "{} keeps its value, because {} is only on hosts that are left out: \
                  rotate it when they are back",
-                change.name, change.secret.owner
+                change.variable, change.secret.owner
             )
         });
         sentences.collect()
@@ -119,69 +121,76 @@ impl<'p> Passwords<'p> {
         tasks.map(|task| task.member).collect()
     }
 
-    fn ensure_ready(&self, plan: &Plan, on: On, seen: &Situation) -> Result<(), Failure> {
+    fn ensure_ready(&self, plan: &Plan, on: On, situation: &Situation) -> Result<(), Failure> {
         // The checker has to know the peers of whoever restarts.
-        let restarts = self.rounds.iter().flat_map(|round| self.due(round, seen));
+        let restarts = self
+            .rounds
+            .iter()
+            .flat_map(|round| self.members_to_restart(round, situation));
         let components = BTreeSet::from_iter(restarts.map(|(group, _)| &group.component));
         let peers = plan
             .members()
             .filter(|(group, _)| components.contains(&group.component));
         let mut needed = Vec::from_iter(peers.map(|(_, member)| member));
         needed.extend(self.members());
-        seen.ensure_reachable(plan, &needed)?;
+        situation.ensure_reachable(plan, &needed)?;
 
         let tasks = self.changes.iter().flat_map(|change| {
             // Members may be down because of the secret: others have issued a new one, or the last try ended here.
-            let is_cure = change.secret.given.is_some() || change.is_resumed;
+            let is_repair = change.secret.given.is_some() || change.is_resumed;
             change
                 .tasks()
-                .filter(move |task| !is_cure || task.update_command.is_some())
+                .filter(move |task| !is_repair || task.update_command.is_some())
         });
-        let problems = seen.problems(
+        let problems = situation.problems(
             &Vec::from_iter(tasks.map(|task| task.member)),
             self.is_resumed(),
         );
-        let resume = command(plan.folder.as_str(), &[], on.name());
+        let resume = rotate_command(plan.folder.as_str(), &[], on.name());
         let advice = match self.is_resumed() {
             true => format!("fix that, and run `{resume}` to resume"),
-            false => see_status(plan, on),
+            false => status_advice(plan, on),
         };
         ensure_healthy(&problems, &advice)
     }
 
     /// The variables that a round is for.
-    pub(crate) fn names(&self, round: &Round<'_>) -> Vec<&str> {
+    pub(crate) fn variable_names(&self, round: &Round<'_>) -> Vec<&str> {
         Vec::from_iter(
             round
-                .of
+                .change_indices
                 .iter()
-                .map(|place| self.changes[*place].name.as_str()),
+                .map(|index| self.changes[*index].variable.as_str()),
         )
     }
 
     fn is_finished(&self, round: &Round<'_>, member: &Member) -> bool {
-        let mut changes = round.of.iter().map(|place| &self.changes[*place]);
-        changes.all(|change| change.finished.contains(member.name.as_str()))
+        let mut changes = round
+            .change_indices
+            .iter()
+            .map(|index| &self.changes[*index]);
+        changes.all(|change| change.finished_members.contains(member.name.as_str()))
     }
 
     /// The members that restart in a round.
-    pub(crate) fn due(
+    pub(crate) fn members_to_restart(
         &self,
         round: &Round<'p>,
-        seen: &Situation,
+        situation: &Situation,
     ) -> Vec<(&'p Workload, &'p Member)> {
         let is_down =
-            |group: &Workload, member| group.kind == Kind::Service && seen.is_stopped(member);
+            |group: &Workload, member| group.kind == Kind::Service && situation.is_stopped(member);
         match &round.work {
-            Work::Exec(task, _) if is_down(task.workload, task.member) => {
+            RoundWork::Exec(task, _) if is_down(task.workload, task.member) => {
                 vec![(task.workload, task.member)]
             }
-            Work::Recreate(_, members) => {
-                let mut due = members.clone();
-                due.retain(|&(group, one)| is_down(group, one) || !self.is_finished(round, one));
-                due
+            RoundWork::Recreate(_, members) => {
+                let mut to_restart = members.clone();
+                to_restart
+                    .retain(|&(group, one)| is_down(group, one) || !self.is_finished(round, one));
+                to_restart
             }
-            Work::Skip | Work::Exec(..) | Work::Check => Vec::new(),
+            RoundWork::Skip | RoundWork::Exec(..) | RoundWork::Check => Vec::new(),
         }
     }
 
@@ -191,70 +200,84 @@ impl<'p> Passwords<'p> {
         round: &Round<'p>,
         planner: &mut Planner<'_>,
     ) -> Result<CheckedPlan, Failure> {
-        let due = self.due(round, &planner.observed);
+        let to_restart = self.members_to_restart(round, &planner.observed);
         let stages = match &round.work {
-            Work::Skip => planner.mark_skipped(),
-            Work::Exec(task, command) => {
-                let (member, names) = (task.member, self.names(round).join(", "));
+            RoundWork::Skip => planner.mark_skipped(),
+            RoundWork::Exec(task, command) => {
+                let (member, names) = (task.member, self.variable_names(round).join(", "));
                 let action = Action::TellSecrets(member.name.to_string(), names, task.purpose);
-                let mut stages = planner.restart(&due, Reason::Secrets, None);
+                let mut stages = planner.restart(&to_restart, RestartReason::Secrets, None);
                 stages.push(Stage::single_step(
                     action,
-                    vec![planner.inside(member, command)?],
+                    vec![planner.exec_command(member, command)?],
                 ));
                 stages
             }
-            Work::Recreate(Recreation::Usual | Recreation::Deferred, _) => {
-                planner.restart(&due, Reason::Secrets, None)
+            RoundWork::Recreate(Recreation::Usual | Recreation::Deferred, _) => {
+                planner.restart(&to_restart, RestartReason::Secrets, None)
             }
-            Work::Recreate(Recreation::TemporaryLogin, _) => {
-                let Change { secret, name, .. } = &self.changes[round.of[0]];
+            RoundWork::Recreate(Recreation::TemporaryLogin, _) => {
+                let Change {
+                    secret, variable, ..
+                } = &self.changes[round.change_indices[0]];
                 let login = planner.plan.temporary_logins.get(&secret.name);
-                let login = login.map(|login| format!("{} {} {name}", login.temporary, login.user));
+                let login = login
+                    .map(|login| format!("{} {} {variable}", login.temporary_user, login.user));
                 // No later round restarts a finished member, so it must not get a login that is about to be removed.
-                let (finished, others): (Vec<_>, Vec<_>) = due
+                let (finished, others): (Vec<_>, Vec<_>) = to_restart
                     .into_iter()
                     .partition(|(_, member)| self.is_finished(round, member));
-                let mut stages = planner.restart(&finished, Reason::Secrets, None);
-                stages.extend(planner.restart(&others, Reason::Secrets, login));
+                let mut stages = planner.restart(&finished, RestartReason::Secrets, None);
+                stages.extend(planner.restart(&others, RestartReason::Secrets, login));
                 stages
             }
-            Work::Check => vec![all_pass(planner.restarted.iter())],
+            RoundWork::Check => vec![health_check_stage(planner.restarted.iter())],
         };
         planner.checked(stages)
     }
 }
 
 /// Whether only hosts that are left out could make a data store accept the new value.
-fn is_unreachable(change: &Change<'_>, seen: &Situation) -> bool {
-    let told = Vec::from_iter(change.tasks().filter(|task| task.update_command.is_some()));
-    change.secret.in_data
+fn is_unreachable(change: &Change<'_>, situation: &Situation) -> bool {
+    let update_tasks = Vec::from_iter(change.tasks().filter(|task| task.update_command.is_some()));
+    change.secret.is_stored_in_data
         && !change.is_distributed
-        && !told.is_empty()
-        && !told.iter().any(|task| seen.takes_part(task.member))
+        && !update_tasks.is_empty()
+        && !update_tasks
+            .iter()
+            .any(|task| situation.is_participating(task.member))
 }
 
 fn rounds<'p>(changes: &[Change<'p>]) -> Vec<Round<'p>> {
     let tasks = ordered_steps(changes);
     let chunks = Vec::from_iter(tasks.chunk_by(is_one_restart));
-    let mut rounds = vec![Round::new("first".to_owned(), Work::Skip, &[])];
+    let mut rounds = vec![Round::new("first".to_owned(), RoundWork::Skip, &[])];
     for (number, chunk) in (1..).zip(&chunks) {
-        let SharedTask { step: first, of } = &chunk[0];
+        let SharedTask {
+            step: first,
+            change_indices,
+        } = &chunk[0];
         let members = chunk
             .iter()
             .map(|task| (task.step.workload, task.step.member));
         let work = match first.update_command {
-            Some(command) => Work::Exec(*first, command),
-            None => Work::Recreate(first.recreation, members.collect()),
+            Some(command) => RoundWork::Exec(*first, command),
+            None => RoundWork::Recreate(first.recreation, members.collect()),
         };
-        rounds.push(Round::new(format!("{number}/{}", chunks.len()), work, of));
+        rounds.push(Round::new(
+            format!("{number}/{}", chunks.len()),
+            work,
+            change_indices,
+        ));
     }
-    for place in 0..changes.len() {
+    for index in 0..changes.len() {
         // A secret that nobody reads has no round of its own.
-        let last = rounds.iter().rposition(|round| round.of.contains(&place));
-        rounds[last.unwrap_or(0)].completed.push(place);
+        let last = rounds
+            .iter()
+            .rposition(|round| round.change_indices.contains(&index));
+        rounds[last.unwrap_or(0)].completed_changes.push(index);
     }
-    rounds.push(Round::new("end".to_owned(), Work::Check, &[]));
+    rounds.push(Round::new("end".to_owned(), RoundWork::Check, &[]));
     rounds
 }
 
@@ -264,11 +287,11 @@ fn is_one_restart(one: &SharedTask<'_>, next: &SharedTask<'_>) -> bool {
     restarts
         && one.step.recreation == next.step.recreation
         && one.step.workload.name == next.step.workload.name
-        && one.of == next.of
+        && one.change_indices == next.change_indices
 }
 
 /// Drops the deferred restarts of members that a later change recreates anyway, and then the phases without steps.
-fn settle_deferred(changes: &mut [Change<'_>]) {
+fn prune_deferred_restarts(changes: &mut [Change<'_>]) {
     let mut later = BTreeSet::new();
     for change in changes.iter_mut().rev() {
         for phase in &mut change.stages {

@@ -38,13 +38,13 @@ pub(super) enum Recreation {
 }
 
 /// What clients notice while a secret changes.
-pub(super) fn explained(plan: &Plan, secret: &Secret) -> String {
+pub(super) fn client_impact(plan: &Plan, secret: &Secret) -> String {
     plan.rotations.get(&secret.name).map_or_else(
         || {
             "Members that use it get a rolling restart. Until it has finished, members with the old value and members with the new one may reject each other."
                 .to_owned()
         },
-        |rotation| rotation.explains.to_string(),
+        |rotation| rotation.explanation.to_string(),
     )
 }
 
@@ -58,7 +58,7 @@ pub(super) fn stages<'p>(plan: &'p Plan, secret: &Secret) -> Vec<Phase<'p>> {
             (format!("Give it to the {} members", secret.owner), own),
             (CLIENTS.to_owned(), others),
         ];
-        return filled(stages);
+        return non_empty_phases(stages);
     };
     let recreated = rotation
         .steps
@@ -89,11 +89,14 @@ pub(super) fn stages<'p>(plan: &'p Plan, secret: &Secret) -> Vec<Phase<'p>> {
         .iter()
         .map(|rotation_step| match rotation_step {
             RotationStep::Exec {
-                says,
+                description: says,
                 members,
                 command,
             } => (says.to_string(), of(members, Some(command.as_slice()))),
-            RotationStep::Recreate { says, members } => (says.to_string(), of(members, None)),
+            RotationStep::Recreate {
+                description: says,
+                members,
+            } => (says.to_string(), of(members, None)),
             RotationStep::RecreateClients => clients(),
         })
         .collect();
@@ -101,12 +104,12 @@ pub(super) fn stages<'p>(plan: &'p Plan, secret: &Secret) -> Vec<Phase<'p>> {
     if !rotation.steps.contains(&RotationStep::RecreateClients) {
         stages.push(clients());
     }
-    filled(stages)
+    non_empty_phases(stages)
 }
 
 const CLIENTS: &str = "Give it to everything else that uses it";
 
-pub(super) fn filled<'p>(
+pub(super) fn non_empty_phases<'p>(
     stages: impl IntoIterator<Item = (String, Vec<Task<'p>>)>,
 ) -> Vec<Phase<'p>> {
     let stages = stages.into_iter().filter(|(_, steps)| !steps.is_empty());

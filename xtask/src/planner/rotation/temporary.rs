@@ -6,7 +6,7 @@ use lurus_spec::plan::{Body, Kind, Secret, Symbol, Text, Workload};
 use super::steps::{Phase, Recreation, Task};
 
 /// Whether an application has the password only in URLs, in which the user can be replaced.
-fn can_follow(workload: &Workload, secret: &Secret, login: &TemporaryLogin) -> bool {
+fn can_use_temporary_login(workload: &Workload, secret: &Secret, login: &TemporaryLogin) -> bool {
     let token = Symbol::Secret(secret.name.clone()).token();
     let mark = format!("@secret:{}@", secret.name.env_name());
     let variables = workload.env.values().chain(&workload.command);
@@ -47,8 +47,8 @@ pub(super) fn phases<'p>(
     });
     let (followers, others): (Vec<_>, Vec<_>) = clients
         .into_iter()
-        .partition(|task| can_follow(task.workload, secret, login));
-    let (user, temporary) = (&login.user, &login.temporary);
+        .partition(|task| can_use_temporary_login(task.workload, secret, login));
+    let (user, temporary) = (&login.user, &login.temporary_user);
 
     let (changed, deferred, restart, connections) = match told.is_empty() {
         true => (
@@ -126,7 +126,7 @@ pub(super) fn phases<'p>(
             recreate(&deferred, Recreation::Deferred),
         ),
     ];
-    (notices, super::steps::filled(phases))
+    (notices, super::steps::non_empty_phases(phases))
 }
 
 #[cfg(test)]
@@ -156,7 +156,7 @@ mod tests {
         let login = &plan.temporary_logins[&secret.name];
         let follows = |name: &str| {
             let workload = plan.workload(&name.parse().unwrap()).unwrap();
-            can_follow(workload, secret, login)
+            can_use_temporary_login(workload, secret, login)
         };
         assert_eq!(["web", "url", "both"].map(follows), [true, true, false]);
     }

@@ -6,12 +6,12 @@ mod tests;
 use camino::{Utf8Path, Utf8PathBuf};
 use serde::{Deserialize, Serialize};
 
-use super::{Git, uncommitted};
+use super::{Git, list_uncommitted};
 use crate::repo::workspace::Workspace;
 use crate::system::terminal::eprint;
 
 /// A squash merge is looked for among this many commits that changed the cluster after the deployed one.
-const CANDIDATES: usize = 100;
+const MAX_SQUASH_CANDIDATES: usize = 100;
 
 /// A commit, as hosts record it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,7 +46,7 @@ pub(crate) enum Ancestry {
 #[derive(Clone, Debug)]
 pub(crate) struct Checkout {
     /// Where git runs.
-    generated: Utf8PathBuf,
+    generated_dir: Utf8PathBuf,
     /// The folders that are deployed, relative to that one.
     folders: [String; 2],
     /// `None` if git does not have the files.
@@ -55,13 +55,16 @@ pub(crate) struct Checkout {
 
 impl Checkout {
     pub(crate) fn of(workspace: &Workspace, cluster: &str) -> Self {
-        let generated = workspace.copy_of.as_ref().unwrap_or(&workspace.generated);
+        let generated = workspace
+            .original_generated
+            .as_ref()
+            .unwrap_or(&workspace.generated);
         Self::at(generated.clone(), cluster)
     }
 
-    fn at(generated: Utf8PathBuf, cluster: &str) -> Self {
+    fn at(generated_dir: Utf8PathBuf, cluster: &str) -> Self {
         let mut checkout = Self {
-            generated,
+            generated_dir,
             folders: [cluster.to_owned(), format!("../secrets/{cluster}")],
             head: None,
         };
@@ -70,14 +73,14 @@ impl Checkout {
     }
 
     /// The generated files in the work tree.
-    pub(crate) fn generated(&self) -> &Utf8Path {
-        &self.generated
+    pub(crate) fn generated_files(&self) -> &Utf8Path {
+        &self.generated_dir
     }
 
     fn read_head(&self) -> Option<Revision> {
         let line = self.git(&["log", "-1", "--no-show-signature", "--format=%H %ct %s"])?;
         let mut fields = line.splitn(3, ' ');
-        let changed = uncommitted(&self.generated.join(&self.folders[0])).ok()?;
+        let changed = list_uncommitted(&self.generated_dir.join(&self.folders[0])).ok()?;
         Some(Revision {
             hash: fields.next()?.to_owned(),
             time: fields.next()?.parse().ok()?,
@@ -97,7 +100,7 @@ impl Checkout {
         if self.is_shallow() {
             self.fetch("the history of this shallow clone", "--unshallow");
         }
-        if !self.has(deployed) {
+        if !self.has_commit(deployed) {
             let what = format!("commit {}, which the hosts run", deployed.short());
             self.fetch(&what, &deployed.hash);
         }
@@ -128,7 +131,7 @@ impl Checkout {
     /// Whether a later commit has the same changes, as after a squash merge or a rebase. An earlier one must not count: after a revert,
     /// the commit before the bad release has the deployed files too.
     fn has_rewritten(&self, deployed: &Revision) -> bool {
-        let is_known = self.has(deployed);
+        let is_known = self.has_commit(deployed);
         let (range, since) = match is_known {
             true => (format!("{}..HEAD", deployed.hash), deployed.time),
             false => ("HEAD".to_owned(), deployed.time.saturating_add(1)),
@@ -145,7 +148,7 @@ impl Checkout {
             secrets,
         ]);
         let candidates = head.iter().chain(&later).flat_map(|list| list.lines());
-        candidates.take(CANDIDATES).any(|commit| {
+        candidates.take(MAX_SQUASH_CANDIDATES).any(|commit| {
             // If the target branch had moved on, the files differ, but merging the deployed commit again changes nothing.
             let merge = ["merge-tree", "--write-tree", commit, &deployed.hash];
             let merged = || self.trees(&self.git(&merge)?);
@@ -166,7 +169,7 @@ impl Checkout {
         Some([files?].into_iter().chain(secrets).collect())
     }
 
-    fn has(&self, commit: &Revision) -> bool {
+    fn has_commit(&self, commit: &Revision) -> bool {
         self.git(&["cat-file", "-e", &commit.hash]).is_some()
     }
 
@@ -187,7 +190,7 @@ impl Checkout {
     }
 
     fn git(&self, arguments: &[&str]) -> Option<String> {
-        Git(&self.generated).ask(arguments).ok()?.ok()
+        Git(&self.generated_dir).try_run(arguments).ok()?.ok()
     }
 }
 

@@ -9,14 +9,14 @@ use std::path::PathBuf;
 use camino::{Utf8Path, Utf8PathBuf};
 use lurus_spec::file_tree::{FileTree, TreePath};
 
-use super::compare::{Changes, DiskEntry, FileDiff, OnDisk, as_path, compare, diff};
+use super::compare::{Changes, DirSnapshot, DiskEntry, FileDiff, as_path, compare, diff};
 use super::{Lock, Scope, SyncError, groups, with_metadata};
 use crate::repo::manifest::{self, Manifest};
 
 /// The files that `gen` wrote before.
 #[derive(Debug, Default)]
 pub struct Baseline {
-    disk: OnDisk,
+    disk: DirSnapshot,
     /// The directory, whose manifest is compared too; `None` for a commit, whose manifest adds nothing to its files.
     dir: Option<Utf8PathBuf>,
 }
@@ -28,7 +28,7 @@ pub struct Comparison {
     pub changes: Changes,
     /// How each of them differs. The ConfigMaps of a Kubernetes group are part of the diff of its workload.
     pub diffs: Vec<FileDiff>,
-    before: OnDisk,
+    old_files: DirSnapshot,
 }
 
 impl Baseline {
@@ -38,8 +38,8 @@ impl Baseline {
     /// The disk refuses, or the path is not a folder.
     pub fn in_directory(tree: &FileTree, dir: &Utf8Path) -> Result<Baseline, SyncError> {
         let _lock = Lock::shared(dir)?;
-        let manifest = OnDisk::manifest(dir)?;
-        let disk = OnDisk::read(dir, tree, manifest)?;
+        let manifest = DirSnapshot::manifest(dir)?;
+        let disk = DirSnapshot::read(dir, tree, manifest)?;
         Ok(Baseline {
             disk,
             dir: Some(dir.to_owned()),
@@ -48,10 +48,10 @@ impl Baseline {
 
     /// The files of a commit, with their content and whether they are executable. Files that `gen` did not write are left
     /// out.
-    pub fn committed(files: impl IntoIterator<Item = (TreePath, Vec<u8>, bool)>) -> Baseline {
+    pub fn from_commit(files: impl IntoIterator<Item = (TreePath, Vec<u8>, bool)>) -> Baseline {
         let mut files: Vec<_> = files.into_iter().collect();
         let mut all = files.iter();
-        let manifest = all.find(|(path, ..)| path.as_str() == manifest::NAME);
+        let manifest = all.find(|(path, ..)| path.as_str() == manifest::FILE_NAME);
         let named = manifest.map(|(_, text, _)| Manifest::parse(&String::from_utf8_lossy(text)));
         files.retain(|(path, ..)| match &named {
             Some(named) => named.contains(path),
@@ -66,7 +66,7 @@ impl Baseline {
             (as_path(&path).to_owned(), found)
         });
         Baseline {
-            disk: OnDisk {
+            disk: DirSnapshot {
                 exists: true,
                 entries: entries.collect(),
                 manifest: previous_manifest,
@@ -105,18 +105,22 @@ impl Baseline {
     ///
     /// # Errors
     /// The tree has a file at the path of the manifest: a bug of a target.
-    pub fn compared(self, tree: &FileTree, scope: &Scope) -> Result<Comparison, SyncError> {
+    pub fn compare_with_diffs(
+        self,
+        tree: &FileTree,
+        scope: &Scope,
+    ) -> Result<Comparison, SyncError> {
         self.compare(tree, scope, true)
     }
 
-    /// Unless it `is_shown`, the unified diffs stay empty: they take most of the time.
+    /// Unless it `with_diffs`, the unified diffs stay empty: they take most of the time.
     pub(crate) fn compare(
         mut self,
         tree: &FileTree,
         scope: &Scope,
-        is_shown: bool,
+        with_diffs: bool,
     ) -> Result<Comparison, SyncError> {
-        let (ours, others) = self.disk.manifest.split(|path| scope.holds(path));
+        let (ours, others) = self.disk.manifest.split(|path| scope.contains(path));
         self.disk.manifest = ours;
         let full_tree = match &self.dir {
             Some(dir) => Cow::Owned(with_metadata(tree, dir, others)?),
@@ -127,26 +131,26 @@ impl Baseline {
         let mut leaving = changes.clone();
         leaving.stray.extend(changes.preserved.iter().cloned());
         Ok(Comparison {
-            diffs: groups::joined(
-                diff(&full_tree, &self.disk, &leaving, is_shown),
+            diffs: groups::merge_by_group(
+                diff(&full_tree, &self.disk, &leaving, with_diffs),
                 &full_tree,
                 &self.disk,
             ),
             changes,
-            before: self.disk,
+            old_files: self.disk,
         })
     }
 }
 
 impl Comparison {
     /// The text of a file as it was, if there was one.
-    pub fn before(&self, path: &str) -> Option<Cow<'_, str>> {
-        self.before.text(path)
+    pub fn old_text(&self, path: &str) -> Option<Cow<'_, str>> {
+        self.old_files.text(path)
     }
 
     /// Whether there were files in a folder.
     pub fn had_files(&self, folder: &str) -> bool {
-        let mut paths = self.before.entries.keys();
+        let mut paths = self.old_files.entries.keys();
         paths.any(|path| path.starts_with(folder))
     }
 }

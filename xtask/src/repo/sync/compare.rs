@@ -1,6 +1,6 @@
 //! Compares a new tree with a snapshot of a directory, and returns lists and diffs.
 //!
-//! Only [`OnDisk::read`] reads the disk; all other functions depend only on the tree and the snapshot.
+//! Only [`DirSnapshot::read`] reads the disk; all other functions depend only on the tree and the snapshot.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,7 +15,7 @@ use similar::TextDiff;
 use walkdir::WalkDir;
 
 use super::{SyncError, digests};
-use crate::repo::commit::checked_out;
+use crate::repo::commit::committed_versions;
 use crate::repo::manifest::{self, Manifest};
 
 /// The files that differ between a directory and a tree.
@@ -47,7 +47,7 @@ impl Changes {
     }
 
     /// The paths that a write changes.
-    pub(super) fn touched(&self) -> impl Iterator<Item = &TreePath> {
+    pub(super) fn touched_paths(&self) -> impl Iterator<Item = &TreePath> {
         self.stale.iter().chain(&self.missing).chain(&self.stray)
     }
 }
@@ -82,7 +82,7 @@ pub enum Kind {
 
 /// The content of a directory, by path relative to it.
 #[derive(Debug, Default)]
-pub(super) struct OnDisk {
+pub(super) struct DirSnapshot {
     /// Whether the directory exists.
     pub(super) exists: bool,
     /// Everything in it, folders too, in the order of the paths.
@@ -104,15 +104,15 @@ pub(super) enum DiskEntry {
     Unread,
 }
 
-impl OnDisk {
+impl DirSnapshot {
     /// The files that `gen` wrote in a directory, according to its manifest.
     pub(super) fn manifest(dir: &Utf8Path) -> Result<Manifest, SyncError> {
         // `read` reports a path that is not a folder.
         let missing = [ErrorKind::NotFound, ErrorKind::NotADirectory];
-        match fs::read(dir.join(manifest::NAME)) {
+        match fs::read(dir.join(manifest::FILE_NAME)) {
             Ok(text) => {
                 let mut manifest = Manifest::parse(&String::from_utf8_lossy(&text));
-                manifest.add_digests(digests::recorded(dir)?);
+                manifest.add_digests(digests::read_recorded(dir)?);
                 Ok(manifest)
             }
             Err(error) if missing.contains(&error.kind()) => Ok(Manifest::default()),
@@ -125,9 +125,9 @@ impl OnDisk {
         dir: &Utf8Path,
         tree: &FileTree,
         manifest: Manifest,
-    ) -> Result<OnDisk, SyncError> {
+    ) -> Result<DirSnapshot, SyncError> {
         match fs::symlink_metadata(dir) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(OnDisk::default()),
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(DirSnapshot::default()),
             Err(error) => return Err(error.into()),
             // A link is refused too, because the link would be replaced, and not its target.
             Ok(metadata) if !metadata.is_dir() => {
@@ -136,11 +136,11 @@ impl OnDisk {
             Ok(_) => {}
         }
         let mut to_read = paths(tree, manifest.paths());
-        to_read.insert(Path::new(manifest::NAME));
+        to_read.insert(Path::new(manifest::FILE_NAME));
         let mut entries = BTreeMap::new();
         for entry in WalkDir::new(dir).min_depth(1) {
             let entry = entry.map_err(io::Error::from)?;
-            let path = relative(entry.path(), dir);
+            let path = relative_path(entry.path(), dir);
             let found = if entry.file_type().is_dir() {
                 DiskEntry::Folder
             } else if entry.file_type().is_file() && to_read.contains(path) {
@@ -154,19 +154,20 @@ impl OnDisk {
             };
             entries.insert(path.to_owned(), found);
         }
-        let mut disk = OnDisk {
+        let mut disk = DirSnapshot {
             exists: true,
             entries,
             manifest,
             is_committed: false,
         };
-        disk.manifest.add_digests(committed(dir, tree, &disk));
+        disk.manifest
+            .add_digests(committed_digests(dir, tree, &disk));
         Ok(disk)
     }
 
     /// The content of a file that was read.
     pub(super) fn content(&self, path: &TreePath) -> Option<&[u8]> {
-        self.at(path)?.content()
+        self.entry_at(path)?.content()
     }
 
     /// The text of a file that was read.
@@ -175,13 +176,13 @@ impl OnDisk {
         content.map(String::from_utf8_lossy)
     }
 
-    fn at(&self, path: &TreePath) -> Option<&DiskEntry> {
+    fn entry_at(&self, path: &TreePath) -> Option<&DiskEntry> {
         self.entries.get(as_path(path))
     }
 }
 
 /// A path of a walk, relative to the folder where the walk began.
-pub(super) fn relative<'a>(path: &'a Path, dir: &Utf8Path) -> &'a Path {
+pub(super) fn relative_path<'a>(path: &'a Path, dir: &Utf8Path) -> &'a Path {
     path.strip_prefix(dir).expect("a walk stays below its root")
 }
 
@@ -199,18 +200,18 @@ pub(super) fn paths<'a>(
 }
 
 /// The differences between the directory and the tree.
-pub(super) fn compare(tree: &FileTree, disk: &OnDisk) -> Changes {
+pub(super) fn compare(tree: &FileTree, disk: &DirSnapshot) -> Changes {
     let mut changes = Changes::default();
     for (path, file) in tree.iter() {
-        match disk.at(path) {
+        match disk.entry_at(path) {
             // Files that stay in such a folder are reported as in the way below.
             None | Some(DiskEntry::Folder) => {
                 changes.missing.insert(path.clone());
             }
-            Some(found) if found.is(file) => {}
+            Some(found) if found.matches_file(file) => {}
             Some(found) => {
                 // The manifest always belongs to `gen`, and no work can be lost in it.
-                let is_lost = path.as_str() != manifest::NAME && !found.has_text_of(file);
+                let is_lost = path.as_str() != manifest::FILE_NAME && !found.has_text_of(file);
                 if is_lost && !disk.manifest.contains(path) {
                     changes.conflicts.insert(as_path(path).to_owned());
                     continue;
@@ -227,7 +228,7 @@ pub(super) fn compare(tree: &FileTree, disk: &OnDisk) -> Changes {
         .paths()
         .filter(|path| tree.get(path).is_none())
     {
-        match disk.at(path) {
+        match disk.entry_at(path) {
             None | Some(DiskEntry::Folder) => {}
             Some(found) if found.is_unmodified(path, disk) => {
                 changes.stray.insert(path.clone());
@@ -241,7 +242,7 @@ pub(super) fn compare(tree: &FileTree, disk: &OnDisk) -> Changes {
     let files = paths(tree, []);
     let folders = files.iter().flat_map(|path| path.ancestors().skip(1));
     let folders: BTreeSet<&Path> = folders.collect();
-    for path in preserved(tree, disk, &changes) {
+    for path in preserved_files(tree, disk, &changes) {
         let mut above = path.ancestors().skip(1);
         if folders.contains(path) || above.any(|folder| files.contains(folder)) {
             changes.conflicts.insert(path.to_owned());
@@ -251,9 +252,9 @@ pub(super) fn compare(tree: &FileTree, disk: &OnDisk) -> Changes {
 }
 
 /// All files on disk that are carried over, because `gen` neither writes nor deletes them.
-pub(super) fn preserved<'a>(
+pub(super) fn preserved_files<'a>(
     tree: &FileTree,
-    disk: &'a OnDisk,
+    disk: &'a DirSnapshot,
     changes: &Changes,
 ) -> BTreeSet<&'a Path> {
     let removed = paths(tree, &changes.stray);
@@ -272,7 +273,7 @@ impl DiskEntry {
         }
     }
 
-    fn is(&self, file: &File) -> bool {
+    fn matches_file(&self, file: &File) -> bool {
         matches!(self, DiskEntry::File { executable, .. } if *executable == file.executable)
             && self.has_text_of(file)
     }
@@ -281,9 +282,9 @@ impl DiskEntry {
         self.content() == Some(file.text.as_bytes())
     }
 
-    fn is_unmodified(&self, path: &TreePath, disk: &OnDisk) -> bool {
+    fn is_unmodified(&self, path: &TreePath, disk: &DirSnapshot) -> bool {
         let content = self.content();
-        content.is_some_and(|content| disk.is_committed || disk.manifest.wrote(path, content))
+        content.is_some_and(|content| disk.is_committed || disk.manifest.has_content(path, content))
     }
 }
 
@@ -291,17 +292,19 @@ impl DiskEntry {
 /// unless it is the only change.
 pub(super) fn diff(
     tree: &FileTree,
-    disk: &OnDisk,
+    disk: &DirSnapshot,
     changes: &Changes,
-    is_shown: bool,
+    with_diffs: bool,
 ) -> Vec<FileDiff> {
-    let paths: BTreeSet<&TreePath> = changes.touched().collect();
-    let manifest_alone = paths.iter().all(|path| path.as_str() == manifest::NAME);
+    let paths: BTreeSet<&TreePath> = changes.touched_paths().collect();
+    let manifest_alone = paths
+        .iter()
+        .all(|path| path.as_str() == manifest::FILE_NAME);
     paths
         .into_iter()
-        .filter(|path| manifest_alone || path.as_str() != manifest::NAME)
+        .filter(|path| manifest_alone || path.as_str() != manifest::FILE_NAME)
         .map(|path| {
-            let (old, new) = (disk.at(path), tree.get(path));
+            let (old, new) = (disk.entry_at(path), tree.get(path));
             let old = match old {
                 Some(DiskEntry::File {
                     content,
@@ -317,8 +320,8 @@ pub(super) fn diff(
                     (Some(_), None) => Kind::Deleted,
                     (None, _) => Kind::Added,
                 },
-                unified: match is_shown {
-                    true => unified(path, old.as_ref(), new),
+                unified: match with_diffs {
+                    true => unified_diff(path, old.as_ref(), new),
                     false => String::new(),
                 },
                 before: old.map(|(text, _)| text.into_owned()),
@@ -329,7 +332,7 @@ pub(super) fn diff(
         .collect()
 }
 
-fn unified(path: &TreePath, old: Option<&(Cow<'_, str>, bool)>, new: Option<&File>) -> String {
+fn unified_diff(path: &TreePath, old: Option<&(Cow<'_, str>, bool)>, new: Option<&File>) -> String {
     let mode = |executable| if executable { "100755" } else { "100644" };
     let name = |side: &str, exists| match exists {
         true => format!("{side}/{path}"),
@@ -353,16 +356,16 @@ fn unified(path: &TreePath, old: Option<&(Cow<'_, str>, bool)>, new: Option<&Fil
 }
 
 /// The digests of the committed versions of those files that would otherwise count as edited.
-pub(super) fn committed(dir: &Utf8Path, tree: &FileTree, disk: &OnDisk) -> Manifest {
+pub(super) fn committed_digests(dir: &Utf8Path, tree: &FileTree, disk: &DirSnapshot) -> Manifest {
     let is_unknown = |path: &&TreePath| {
         disk.content(path).is_some_and(|content| {
             let is_fresh = tree
                 .get(path)
                 .is_some_and(|file| file.text.as_bytes() == content);
-            !is_fresh && !disk.manifest.wrote(path, content)
+            !is_fresh && !disk.manifest.has_content(path, content)
         })
     };
     let unknown: Vec<&TreePath> = disk.manifest.paths().filter(is_unknown).collect();
-    let versions = checked_out(dir, &unknown);
+    let versions = committed_versions(dir, &unknown);
     Manifest::of_contents(versions.iter().map(|(path, text)| (*path, &text[..])))
 }

@@ -12,7 +12,7 @@ use super::folders::sibling_path;
 use crate::repo::manifest::Manifest;
 
 /// The digests that were recorded in this clone.
-pub(super) fn recorded(dir: &Utf8Path) -> io::Result<Manifest> {
+pub(super) fn read_recorded(dir: &Utf8Path) -> io::Result<Manifest> {
     let unavailable = [ErrorKind::NotFound, ErrorKind::PermissionDenied];
     match fs::read(sibling_path(dir, "lock")) {
         Ok(text) => Ok(Manifest::parse(&String::from_utf8_lossy(&text))),

@@ -8,7 +8,7 @@ use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
 
 /// Puts each of two folders in the place of the other.
-pub(super) fn exchange(one: &Path, other: &Path) -> Result<(), Errno> {
+pub(super) fn swap_folders(one: &Path, other: &Path) -> Result<(), Errno> {
     renameat_with(CWD, one, CWD, other, RenameFlags::EXCHANGE)
 }
 

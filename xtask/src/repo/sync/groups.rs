@@ -7,17 +7,21 @@ use std::collections::BTreeMap;
 use lurus_spec::file_tree::{FileTree, TreePath};
 use lurus_spec::targets::k3s::manifests::{group_manifests, joined_manifests};
 
-use super::compare::{FileDiff, Kind, OnDisk};
+use super::compare::{DirSnapshot, FileDiff, Kind};
 
 /// The diffs, with one for each group. It has the path of the workload's manifest, and the unified diffs of both files.
-pub(super) fn joined(diffs: Vec<FileDiff>, tree: &FileTree, disk: &OnDisk) -> Vec<FileDiff> {
+pub(super) fn merge_by_group(
+    diffs: Vec<FileDiff>,
+    tree: &FileTree,
+    disk: &DirSnapshot,
+) -> Vec<FileDiff> {
     let mut joined: BTreeMap<TreePath, FileDiff> = BTreeMap::new();
     for diff in diffs {
         match group_manifests(diff.path.as_str()) {
             Some(paths) => {
                 let group = joined.entry(paths[1].clone());
                 group
-                    .or_insert_with(|| of_group(&paths, tree, disk))
+                    .or_insert_with(|| group_diff(&paths, tree, disk))
                     .unified += &diff.unified;
             }
             None => {
@@ -28,7 +32,11 @@ pub(super) fn joined(diffs: Vec<FileDiff>, tree: &FileTree, disk: &OnDisk) -> Ve
     joined.into_values().collect()
 }
 
-fn of_group([config_maps, group]: &[TreePath; 2], tree: &FileTree, disk: &OnDisk) -> FileDiff {
+fn group_diff(
+    [config_maps, group]: &[TreePath; 2],
+    tree: &FileTree,
+    disk: &DirSnapshot,
+) -> FileDiff {
     let old = |path: &TreePath| disk.text(path.as_str());
     let new = |path: &TreePath| tree.get(path).map(|file| file.text.as_str());
     let before = joined_manifests(old(config_maps).as_deref(), old(group).as_deref());
@@ -70,7 +78,7 @@ mod tests {
         }
         let before = before.iter();
         let before = before.map(|(name, text)| (path(name), text.as_bytes().to_vec(), false));
-        let comparison = Baseline::committed(before).compared(&tree, &Scope::All);
+        let comparison = Baseline::from_commit(before).compare_with_diffs(&tree, &Scope::All);
         let mut diffs = comparison.unwrap().diffs;
         assert_eq!((diffs.len(), diffs[0].path.as_str()), (1, GROUP));
         diffs.remove(0)

@@ -9,11 +9,11 @@ use camino::Utf8Path;
 use fs_err as fs;
 
 use super::SyncError;
-use super::compare::OnDisk;
+use super::compare::DirSnapshot;
 
 /// Lets everybody read what `gen` has written into `config` and `lib` folders. It has no secrets, and the folders above keep their modes.
 pub(crate) fn make_mounts_readable(dir: &Utf8Path) -> Result<(), SyncError> {
-    let manifest = OnDisk::manifest(dir)?;
+    let manifest = DirSnapshot::manifest(dir)?;
     let paths = manifest
         .paths()
         .flat_map(|path| Utf8Path::new(path.as_str()).ancestors());

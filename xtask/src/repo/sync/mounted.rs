@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 use camino::Utf8Path;
 use fs_err as fs;
 
-use super::compare::{Changes, DiskEntry, OnDisk, as_path};
-use super::folders::{exchange, same_inode};
+use super::compare::{Changes, DirSnapshot, DiskEntry, as_path};
+use super::folders::{same_inode, swap_folders};
 
 /// Exchanges new folders for the old ones: folders without changes, and folders without subfolders after they got the new
 /// files. Both folders have the same files at that moment, so readers do not notice the exchange. Returns the outermost
@@ -21,10 +21,10 @@ use super::folders::{exchange, same_inode};
 pub(super) fn restore_folders(
     dir: &Utf8Path,
     old: &Utf8Path,
-    disk: &OnDisk,
+    disk: &DirSnapshot,
     changes: &Changes,
 ) -> BTreeSet<PathBuf> {
-    let changed: BTreeSet<&Path> = changes.touched().map(as_path).collect();
+    let changed: BTreeSet<&Path> = changes.touched_paths().map(as_path).collect();
     let touched: BTreeSet<&Path> = changed.iter().flat_map(|path| path.ancestors()).collect();
     let mut same = BTreeSet::<PathBuf>::new();
     for (path, found) in &disk.entries {
@@ -34,11 +34,11 @@ pub(super) fn restore_folders(
         }
         let (new, old) = (dir.as_std_path().join(path), old.as_std_path().join(path));
         let is_equal = !touched.contains(path.as_path())
-            || refill(&old, &new, |name| {
+            || replace_contents(&old, &new, |name| {
                 changed.contains(path.join(name).as_path())
             })
             .is_ok();
-        if is_equal && exchange(&new, &old).is_ok() {
+        if is_equal && swap_folders(&new, &old).is_ok() {
             same.insert(path.clone());
         }
     }
@@ -47,7 +47,11 @@ pub(super) fn restore_folders(
 
 /// Gives a folder the files of another one, and removes files of `gen` that the other one does not have. Files that other
 /// programs saved in it during the run stay.
-fn refill(folder: &Path, new: &Path, is_ours: impl Fn(&OsString) -> bool) -> io::Result<()> {
+fn replace_contents(
+    folder: &Path,
+    new: &Path,
+    is_ours: impl Fn(&OsString) -> bool,
+) -> io::Result<()> {
     let names = files(new)?;
     for name in files(folder)?.difference(&names) {
         if is_ours(name) {
@@ -57,9 +61,9 @@ fn refill(folder: &Path, new: &Path, is_ours: impl Fn(&OsString) -> bool) -> io:
     let next = folder.with_extension("next");
     for name in &names {
         let (from, to) = (new.join(name), folder.join(name));
-        let is_there = fs::symlink_metadata(&to)
+        let is_same_file = fs::symlink_metadata(&to)
             .is_ok_and(|old| fs::symlink_metadata(&from).is_ok_and(|new| same_inode(&old, &new)));
-        if !is_there {
+        if !is_same_file {
             // The file is replaced in one step, so that it is never missing for a reader.
             std::fs::hard_link(&from, &next)?;
             fs::rename(&next, &to).inspect_err(|_| drop(fs::remove_file(&next)))?;

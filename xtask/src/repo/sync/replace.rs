@@ -19,8 +19,8 @@ use rustix::io::Errno;
 use walkdir::WalkDir;
 
 use super::SyncError;
-use super::compare::{Changes, DiskEntry, OnDisk, paths, preserved, relative};
-use super::folders::{exchange, parent, same_inode, sibling_path};
+use super::compare::{Changes, DirSnapshot, DiskEntry, paths, preserved_files, relative_path};
+use super::folders::{parent, same_inode, sibling_path, swap_folders};
 use super::mounted::restore_folders;
 
 /// The right to replace a directory, or to read all of it, until it is dropped.
@@ -112,7 +112,7 @@ impl Lock {
     pub(super) fn replace(
         &self,
         tree: &FileTree,
-        disk: &OnDisk,
+        disk: &DirSnapshot,
         changes: &Changes,
         swap: Swap,
     ) -> Result<(), SyncError> {
@@ -136,8 +136,8 @@ impl Lock {
         let _ = sync_folder(parent(&self.dir).as_std_path());
         if let Some(old) = old {
             let same = restore_folders(&self.dir, &old, disk, changes);
-            self.adopt_latecomers(&old, tree, changes, &same)
-                .map_err(|error| SyncError::LeftBehind {
+            self.move_concurrent_writes(&old, tree, changes, &same)
+                .map_err(|error| SyncError::UserFileNotMoved {
                     old: old.clone(),
                     error,
                 })?;
@@ -151,11 +151,11 @@ impl Lock {
         &self,
         staging: &Utf8Path,
         tree: &FileTree,
-        disk: &OnDisk,
+        disk: &DirSnapshot,
         changes: &Changes,
     ) -> io::Result<()> {
         fs::create_dir(staging)?;
-        let touched: BTreeSet<&TreePath> = changes.touched().collect();
+        let touched: BTreeSet<&TreePath> = changes.touched_paths().collect();
         let mut written = Vec::new();
         for (path, file) in tree.iter() {
             let (from, to) = (self.dir.join(path.as_str()), staging.join(path.as_str()));
@@ -170,9 +170,9 @@ impl Lock {
             handle.set_permissions(Permissions::from_mode(mode))?;
             written.push(to);
         }
-        for path in preserved(tree, disk, changes) {
+        for path in preserved_files(tree, disk, changes) {
             let [from, to] = [self.dir.as_path(), staging].map(|dir| dir.as_std_path().join(path));
-            carry_over(&from, &to)?;
+            link_or_copy(&from, &to)?;
         }
         let folders = disk.entries.iter();
         for (path, _) in folders.filter(|(_, found)| **found == DiskEntry::Folder) {
@@ -206,7 +206,7 @@ impl Lock {
 
     /// Moves files into the new tree that other programs wrote into the old one after it was read, for example a `.env` that
     /// was saved at that moment.
-    pub(super) fn adopt_latecomers(
+    pub(super) fn move_concurrent_writes(
         &self,
         old: &Utf8Path,
         tree: &FileTree,
@@ -217,7 +217,7 @@ impl Lock {
         let mut walk = WalkDir::new(old).min_depth(1).into_iter();
         while let Some(entry) = walk.next() {
             let entry = entry?;
-            let path = relative(entry.path(), old);
+            let path = relative_path(entry.path(), old);
             if entry.file_type().is_dir() {
                 if same.contains(path) {
                     walk.skip_current_dir();
@@ -225,10 +225,10 @@ impl Lock {
                 continue;
             }
             let now = self.dir.as_std_path().join(path);
-            let carried = fs::symlink_metadata(&now).is_ok_and(|new| {
+            let is_preserved = fs::symlink_metadata(&now).is_ok_and(|new| {
                 fs::symlink_metadata(entry.path()).is_ok_and(|old| same_inode(&old, &new))
             });
-            if !ours.contains(path) && !carried {
+            if !ours.contains(path) && !is_preserved {
                 fs::create_dir_all(now.parent().unwrap_or(self.dir.as_std_path()))?;
                 fs::rename(entry.path(), &now)?;
             }
@@ -248,7 +248,7 @@ fn swap_in(
         return fs::rename(staging, dir).map(|()| None);
     }
     match swap {
-        Swap::Exchange => match exchange(staging.as_std_path(), dir.as_std_path()) {
+        Swap::Exchange => match swap_folders(staging.as_std_path(), dir.as_std_path()) {
             Ok(()) => Ok(Some(staging.to_owned())),
             Err(Errno::INVAL | Errno::NOSYS | Errno::OPNOTSUPP) => {
                 swap_in(staging, dir, exists, Swap::TwoRenames)
@@ -273,7 +273,7 @@ fn swap_in(
 }
 
 /// Creates a hard link to a file that is not ours, or if that is not possible, a copy with the same mode.
-fn carry_over(from: &Path, to: &Path) -> io::Result<()> {
+fn link_or_copy(from: &Path, to: &Path) -> io::Result<()> {
     if let Some(folder) = to.parent() {
         fs::create_dir_all(folder)?;
     }
@@ -295,7 +295,7 @@ fn carry_over(from: &Path, to: &Path) -> io::Result<()> {
     }
 }
 
-fn is_empty_folder(path: &Path, disk: &OnDisk) -> bool {
+fn is_empty_folder(path: &Path, disk: &DirSnapshot) -> bool {
     let mut after = disk.entries.range(path.to_owned()..).skip(1);
     after.next().is_none_or(|(next, _)| !next.starts_with(path))
 }

@@ -40,9 +40,9 @@ impl Fixture {
     /// The result of a run that must not change anything.
     #[track_caller]
     fn unchanged(&self, files: &[(&str, &str)], mode: Mode) -> Result<Outcome, SyncError> {
-        let before = self.everything();
+        let before = self.snapshot();
         let result = sync(&tree(files), &self.dir, &Scope::All, mode);
-        assert_eq!(self.everything(), before, "it was changed");
+        assert_eq!(self.snapshot(), before, "it was changed");
         result
     }
 
@@ -59,10 +59,10 @@ impl Fixture {
 
     fn compared(&self, tree: &FileTree) -> Comparison {
         let before = Baseline::in_directory(tree, &self.dir).unwrap();
-        before.compared(tree, &Scope::All).unwrap()
+        before.compare_with_diffs(tree, &Scope::All).unwrap()
     }
 
-    fn put(&self, path: &str, text: &str) {
+    fn write_file(&self, path: &str, text: &str) {
         let path = self.dir.join(path);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
@@ -88,7 +88,7 @@ impl Fixture {
     }
 
     /// Every path in the directory and beside it, except the lock, with its mode and content.
-    fn everything(&self) -> BTreeMap<PathBuf, (u32, Vec<u8>)> {
+    fn snapshot(&self) -> BTreeMap<PathBuf, (u32, Vec<u8>)> {
         walkdir::WalkDir::new(self.dir.parent().unwrap())
             .min_depth(1)
             .into_iter()
@@ -142,31 +142,31 @@ fn a_missing_directory_is_made() {
     assert_eq!(modes, [0o755, 0o644, 0o755, 0o755, 0o644]);
     assert_eq!(place.read("a.conf").as_deref(), Some("a\n"));
     // Nothing stayed beside the directory.
-    assert_eq!(place.everything().len(), 6);
+    assert_eq!(place.snapshot().len(), 6);
 }
 
 #[test]
 fn attributes_are_written_once_and_then_their_owners() {
     let files = [("a", "1")];
     let place = Fixture::with(&files);
-    let written = place.read(ATTRIBUTES).unwrap();
+    let written = place.read(ATTRIBUTES_FILE).unwrap();
     assert!(written.contains("\n.manifest -diff "), "{written}");
-    let listed = place.read(manifest::NAME).unwrap();
-    assert!(!listed.contains(ATTRIBUTES));
+    let listed = place.read(manifest::FILE_NAME).unwrap();
+    assert!(!listed.contains(ATTRIBUTES_FILE));
     // An empty file means that nothing is folded.
-    place.put(ATTRIBUTES, "");
-    assert_eq!(place.write(&files), Outcome::Fresh);
+    place.write_file(ATTRIBUTES_FILE, "");
+    assert_eq!(place.write(&files), Outcome::UpToDate);
     place.write(&[("a", "2")]);
-    assert_eq!(place.read(ATTRIBUTES).as_deref(), Some(""));
+    assert_eq!(place.read(ATTRIBUTES_FILE).as_deref(), Some(""));
 }
 
 #[test]
 fn a_file_that_changes_changes_its_own_digest_and_not_the_manifest() {
     let place = Fixture::with(&[("a", "1"), ("b", "1"), ("c", "1")]);
-    let listed = place.read(manifest::NAME);
+    let listed = place.read(manifest::FILE_NAME);
     let before = place.read("../.generated.lock").unwrap();
     place.write(&[("a", "1"), ("b", "2"), ("c", "1")]);
-    assert_eq!(place.read(manifest::NAME), listed);
+    assert_eq!(place.read(manifest::FILE_NAME), listed);
     let after = place.read("../.generated.lock").unwrap();
     let lines = before.lines().zip(after.lines());
     let changed = lines.filter(|(old, new)| old != new);
@@ -180,8 +180,8 @@ fn an_unchanged_tree_touches_nothing() {
     let place = Fixture::with(&files);
     let all = ["", "a", "b", "b/c", ".manifest"];
     let before = place.inodes(all);
-    assert_eq!(place.write(&files), Outcome::Fresh);
-    assert_eq!(place.check(&files), Outcome::Fresh);
+    assert_eq!(place.write(&files), Outcome::UpToDate);
+    assert_eq!(place.check(&files), Outcome::UpToDate);
     assert!(place.compared(&tree(&files)).changes.is_empty());
     assert_eq!(place.inodes(all), before);
 }
@@ -217,7 +217,7 @@ fn a_change_is_named_made_and_leaves_the_rest() {
     };
     assert_eq!(place.check(&new), Outcome::Stale(changes.clone()));
     assert_eq!(place.write(&new), Outcome::Written(changes));
-    assert_eq!(place.check(&new), Outcome::Fresh);
+    assert_eq!(place.check(&new), Outcome::UpToDate);
     assert_eq!(place.read("changed").as_deref(), Some("2"));
     // The folder of a stray goes with it.
     assert!(!place.dir.join("gone").exists());
@@ -260,7 +260,7 @@ fn a_lost_mode_is_a_change() {
     assert_eq!(place.mode("run.sh"), 0o755);
     // A mode that only differs because of git's umask is not a change.
     place.set_mode("run.sh", 0o775);
-    assert_eq!(place.check(&files), Outcome::Fresh);
+    assert_eq!(place.check(&files), Outcome::UpToDate);
 }
 
 #[test]
@@ -268,21 +268,21 @@ fn files_of_others_survive() {
     let files = [("a", "1"), ("node-1/b", "1")];
     let place = Fixture::with(&files);
     let odd = PathBuf::from(std::ffi::OsString::from_vec(b"not utf-8 \xff".to_vec()));
-    place.put(".env", "PASSWORD=x");
+    place.write_file(".env", "PASSWORD=x");
     place.set_mode(".env", 0o600);
-    place.put("node-1/notes of an operator.md", "n");
-    place.put("other/deep/file", "d");
+    place.write_file("node-1/notes of an operator.md", "n");
+    place.write_file("other/deep/file", "d");
     fs::write(place.dir.as_std_path().join(&odd), "o").unwrap();
     fs::create_dir_all(place.dir.join("empty/inside")).unwrap();
     place.set_mode("empty", 0o750);
     symlink("/nowhere", place.dir.join("link")).unwrap();
     let secret = place.inodes([".env"]);
-    let mut before = place.everything();
+    let mut before = place.snapshot();
 
-    assert_eq!(place.check(&files), Outcome::Fresh);
+    assert_eq!(place.check(&files), Outcome::UpToDate);
     place.write(&[("a", "2"), ("node-1/c", "1")]);
 
-    let mut after = place.everything();
+    let mut after = place.snapshot();
     for generated in ["a", "node-1/b", "node-1/c", ".manifest"] {
         before.remove(place.dir.join(generated).as_std_path());
         after.remove(place.dir.join(generated).as_std_path());
@@ -296,8 +296,8 @@ fn files_of_others_survive() {
 #[test]
 fn an_edit_by_hand_is_replaced_where_gen_writes_and_kept_where_not() {
     let place = Fixture::with(&[("a", "1"), ("b", "1"), ("c", "1")]);
-    place.put("a", "mine");
-    place.put("b", "mine");
+    place.write_file("a", "mine");
+    place.write_file("b", "mine");
     let changes = Changes {
         stale: paths(&[".manifest", "a"]),
         stray: paths(&["c"]),
@@ -310,16 +310,16 @@ fn an_edit_by_hand_is_replaced_where_gen_writes_and_kept_where_not() {
     assert_eq!(place.read("b").as_deref(), Some("mine"));
     assert_eq!(place.read("c"), None);
     // From now on it does not belong to `gen`.
-    assert_eq!(place.write(&[("a", "1")]), Outcome::Fresh);
+    assert_eq!(place.write(&[("a", "1")]), Outcome::UpToDate);
     place.write(&[("a", "2")]);
     assert_eq!(place.read("b").as_deref(), Some("mine"));
 }
 
 /// Only `a` and `b` were edited since `gen` wrote `a` to `d`.
 #[track_caller]
-fn tells_edits_apart(place: &Fixture) {
-    place.put("a", "mine");
-    place.put("b", "mine");
+fn assert_edits_detected(place: &Fixture) {
+    place.write_file("a", "mine");
+    place.write_file("b", "mine");
     let changes = Changes {
         stale: paths(&[".manifest", "a", "d"]),
         stray: paths(&["c"]),
@@ -340,17 +340,17 @@ fn the_digests_in_the_manifest_of_an_earlier_release_count() {
     let place = Fixture::with(&FOUR);
     fs::rename(
         sibling_path(&place.dir, "lock"),
-        place.dir.join(manifest::NAME),
+        place.dir.join(manifest::FILE_NAME),
     )
     .unwrap();
-    tells_edits_apart(&place);
+    assert_edits_detected(&place);
 }
 
 #[test]
 fn a_fresh_clone_tells_edits_by_its_commit() {
     let place = Fixture::with(&FOUR);
     fs::remove_file(sibling_path(&place.dir, "lock")).unwrap();
-    place.put("notes", "mine");
+    place.write_file("notes", "mine");
     // A staged edit is still an edit.
     let commit = "git init -q && git add . && git -c user.name=a -c user.email=a@example.com commit -qm x \
                   && printf mine > generated/b && git add .";
@@ -359,7 +359,7 @@ fn a_fresh_clone_tells_edits_by_its_commit() {
         .args(["-c", commit])
         .current_dir(place.dir.parent().unwrap());
     assert!(shell.status().unwrap().success());
-    tells_edits_apart(&place);
+    assert_edits_detected(&place);
     assert_eq!(place.read("notes").as_deref(), Some("mine"));
 }
 
@@ -374,7 +374,7 @@ fn a_copy_without_git_or_digests_deletes_nothing() {
 #[test]
 fn a_link_in_the_place_of_a_file_is_an_edit() {
     let place = Fixture::with(&[("a", "1"), ("b", "1")]);
-    place.put("target", "keep");
+    place.write_file("target", "keep");
     for name in ["a", "b"] {
         fs::remove_file(place.dir.join(name)).unwrap();
         symlink("target", place.dir.join(name)).unwrap();
@@ -399,9 +399,9 @@ fn what_is_in_the_way_is_refused() {
         )
     };
     let place = Fixture::with(&[("a", "1")]);
-    place.put("README.md", "mine");
-    place.put("folder/notes", "mine");
-    place.put("file", "mine");
+    place.write_file("README.md", "mine");
+    place.write_file("folder/notes", "mine");
+    place.write_file("file", "mine");
     fs::create_dir(place.dir.join("real")).unwrap();
     symlink("real", place.dir.join("link")).unwrap();
     assert_eq!(
@@ -436,16 +436,16 @@ fn files_and_folders_can_take_each_others_place() {
     place.write(&other);
     assert_eq!(place.read("a/x/y").as_deref(), Some("inside"));
     assert_eq!(place.read("b").as_deref(), Some("file"));
-    assert_eq!(place.check(&other), Outcome::Fresh);
+    assert_eq!(place.check(&other), Outcome::UpToDate);
 }
 
 #[test]
 fn a_damaged_manifest_deletes_nothing() {
     let place = Fixture::with(&[("a", "1"), ("b", "1")]);
-    place.put(".manifest", "<<<<<<< HEAD\n");
+    place.write_file(".manifest", "<<<<<<< HEAD\n");
     place.write(&[("a", "1")]);
     assert_eq!(place.read("b").as_deref(), Some("1"));
-    assert_eq!(place.check(&[("a", "1")]), Outcome::Fresh);
+    assert_eq!(place.check(&[("a", "1")]), Outcome::UpToDate);
 }
 
 #[test]
@@ -456,14 +456,14 @@ fn a_diff_shows_each_file_and_its_cost() {
         ("run", "r\n"),
     ]);
     let mut new = FileTree::new();
-    let costly = File::text("1\n2\n3\n4\nfive\n").read_by("redis-1", Cost::Restart);
+    let costly = File::text("1\n2\n3\n4\nfive\n").with_reader("redis-1", Cost::Restart);
     new.insert(path("a.conf"), costly.clone()).unwrap();
     new.insert(path("new"), File::text("n\n")).unwrap();
     new.insert(path("run"), File::text("r\n").executable())
         .unwrap();
-    let before = place.everything();
+    let before = place.snapshot();
     let Comparison { changes, diffs, .. } = place.compared(&new);
-    assert_eq!(place.everything(), before);
+    assert_eq!(place.snapshot(), before);
     assert_eq!(changes.stale, paths(&[".manifest", "a.conf", "run"]));
     let seen = diffs.iter().map(|diff| (diff.kind, diff.unified.as_str()));
     let expected = [
@@ -503,7 +503,7 @@ fn a_read_only_directory_is_refused_unless_the_user_is_root() {
     }
     let refusal = "generated is read-only, so nothing was changed; make it writable (`chmod u+rwx generated`, or mount its file system for writing) and run the command again";
     assert_eq!(place.refused(&[("a", "2")]), refusal);
-    assert_eq!(place.check(&[("a", "1")]), Outcome::Fresh);
+    assert_eq!(place.check(&[("a", "1")]), Outcome::UpToDate);
     place.set_mode("", 0o755);
 }
 
@@ -530,21 +530,21 @@ fn what_a_killed_run_left_is_cleared_away() {
     fs::set_permissions(new.join("half"), fs::Permissions::from_mode(0o555)).unwrap();
     // Killed between two renames: the old tree is complete, and so is the new one.
     fs::rename(&place.dir, &old).unwrap();
-    assert_eq!(place.write(&files), Outcome::Fresh);
-    assert_eq!(place.everything().len(), 4);
+    assert_eq!(place.write(&files), Outcome::UpToDate);
+    assert_eq!(place.snapshot().len(), 4);
 
     // Killed after two renames.
     fs::create_dir(&old).unwrap();
     fs::write(old.join("a"), "0").unwrap();
-    assert_eq!(place.write(&files), Outcome::Fresh);
-    assert_eq!(place.everything().len(), 4);
+    assert_eq!(place.write(&files), Outcome::UpToDate);
+    assert_eq!(place.snapshot().len(), 4);
 }
 
 #[test]
 fn what_was_saved_during_the_exchange_is_adopted() {
     let files = [("a", "new"), ("sub/b", "new")];
     let place = Fixture::with(&files);
-    place.put(".env", "as it was carried over");
+    place.write_file(".env", "as it was carried over");
     let lock = Lock::exclusive(&place.dir).unwrap();
     let old = sibling_path(&place.dir, "new");
     let in_old = |path: &str, text: &str| {
@@ -561,7 +561,8 @@ fn what_was_saved_during_the_exchange_is_adopted() {
         ..Changes::default()
     };
     let (tree, same) = (tree(&files), BTreeSet::from(["same".into()]));
-    lock.adopt_latecomers(&old, &tree, &changes, &same).unwrap();
+    lock.move_concurrent_writes(&old, &tree, &changes, &same)
+        .unwrap();
     assert_eq!(place.read(".env").as_deref(), Some("saved late"));
     assert_eq!(place.read("sub/late/notes").as_deref(), Some("saved late"));
     assert_eq!(place.read("a").as_deref(), Some("new"));
@@ -570,7 +571,7 @@ fn what_was_saved_during_the_exchange_is_adopted() {
 
 /// One of two trees of many files, so that a mix of them is detected: changed files, files that only one tree has, and an
 /// unchanged folder.
-fn large(side: char) -> FileTree {
+fn large_tree(side: char) -> FileTree {
     let mut tree = FileTree::new();
     for index in 0..15 {
         let text = format!("{side}{index}\n").repeat(50);
@@ -586,7 +587,7 @@ fn large(side: char) -> FileTree {
 }
 
 fn is(side: char, dir: &Utf8Path) -> bool {
-    sync(&large(side), dir, &Scope::All, Mode::Check).unwrap() == Outcome::Fresh
+    sync(&large_tree(side), dir, &Scope::All, Mode::Check).unwrap() == Outcome::UpToDate
 }
 
 const CHILD: &str = "LURUS_TEST_SYNC";
@@ -633,10 +634,10 @@ fn child_process() {
         "exchange" => Swap::Exchange,
         _ => Swap::TwoRenames,
     };
-    let sides = [large('a'), large('b')];
+    let sides = [large_tree('a'), large_tree('b')];
     println!("\n{READY}");
     for side in sides.iter().cycle() {
-        sync_by(side, dir, &Scope::All, Mode::Write, swap).unwrap();
+        sync_with_swap(side, dir, &Scope::All, Mode::Write, swap).unwrap();
     }
 }
 
@@ -648,10 +649,10 @@ fn a_kill_leaves_the_old_tree_or_the_new_one() {
     ] {
         let place = Fixture::new();
         let begin = Instant::now();
-        sync_by(&large('a'), &place.dir, &Scope::All, Mode::Write, swap).unwrap();
+        sync_with_swap(&large_tree('a'), &place.dir, &Scope::All, Mode::Write, swap).unwrap();
         let mut delay = begin.elapsed() / 4;
-        place.put(".env", "PASSWORD=x");
-        place.put("both/3/notes", "mine");
+        place.write_file(".env", "PASSWORD=x");
+        place.write_file("both/3/notes", "mine");
         let (mut before, mut kills, mut swaps) = ('a', 0, 0);
         while kills < 10 || swaps < 3 {
             kills += 1;
@@ -668,7 +669,7 @@ fn a_kill_leaves_the_old_tree_or_the_new_one() {
             }
             let side = ['a', 'b'].into_iter().find(|side| is(*side, &place.dir));
             let side = side.unwrap_or_else(|| {
-                let all = place.everything();
+                let all = place.snapshot();
                 panic!("a kill after {delay:?} left a mix:\n{:#?}", all.keys())
             });
             // The kills close in on the swap, however the load of this machine changes.
@@ -682,7 +683,7 @@ fn a_kill_leaves_the_old_tree_or_the_new_one() {
             assert_eq!(place.read(".env").as_deref(), Some("PASSWORD=x"));
             assert_eq!(place.read("both/3/notes").as_deref(), Some("mine"));
         }
-        sync_by(&large('a'), &place.dir, &Scope::All, Mode::Write, swap).unwrap();
+        sync_with_swap(&large_tree('a'), &place.dir, &Scope::All, Mode::Write, swap).unwrap();
         assert!(is('a', &place.dir));
         // Only the directory and its lock stay.
         let sibling_files = fs::read_dir(place.dir.parent().unwrap()).unwrap();
@@ -693,12 +694,12 @@ fn a_kill_leaves_the_old_tree_or_the_new_one() {
 #[test]
 fn two_runs_at_once_write_one_after_the_other() {
     let place = Fixture::new();
-    sync(&large('a'), &place.dir, &Scope::All, Mode::Write).unwrap();
+    sync(&large_tree('a'), &place.dir, &Scope::All, Mode::Write).unwrap();
     thread::scope(|scope| {
         let writers = ['a', 'b'].map(|side| {
             let dir = &place.dir;
             scope.spawn(move || {
-                let tree = large(side);
+                let tree = large_tree(side);
                 (0..15).for_each(|_| drop(sync(&tree, dir, &Scope::All, Mode::Write).unwrap()));
             })
         });
@@ -718,11 +719,11 @@ fn two_runs_at_once_write_one_after_the_other() {
 #[test]
 fn a_full_disk_leaves_the_old_tree() {
     let place = Fixture::with(&[("small", "1"), ("large", "1")]);
-    place.put(".env", "PASSWORD=x");
-    let before = place.everything();
+    place.write_file(".env", "PASSWORD=x");
+    let before = place.snapshot();
     // The limit on the size of a file is met in the middle of the second one, as the end of a disk would be.
     assert!(child("limited", &place.dir).status().unwrap().success());
-    assert_eq!(place.everything(), before);
+    assert_eq!(place.snapshot(), before);
 }
 
 fn folder(text: &str) -> Scope {
@@ -732,15 +733,15 @@ fn folder(text: &str) -> Scope {
 #[test]
 fn a_folder_is_written_alone() {
     let place = Fixture::with(&[("a/gone", "1"), ("a/kept", "1"), ("ab", "1"), ("b/x", "1")]);
-    place.put("b/x", "edited");
-    place.put("a/.env", "mine");
+    place.write_file("b/x", "edited");
+    place.write_file("a/.env", "mine");
     let alone = tree(&[("a/kept", "2"), ("a/new", "2")]);
     sync(&alone, &place.dir, &folder("a"), Mode::Write).unwrap();
     let now = ["a/gone", "a/kept", "a/new", "a/.env", "ab", "b/x"];
     let now = now.map(|path| place.read(path).unwrap_or_default());
     assert_eq!(now, ["", "2", "2", "mine", "1", "edited"]);
     let again = sync(&alone, &place.dir, &folder("a"), Mode::Check);
-    assert_eq!(again.unwrap(), Outcome::Fresh);
+    assert_eq!(again.unwrap(), Outcome::UpToDate);
     // The other folder is still known: what was edited there is found by the next whole run, and not in its way.
     let whole = [("a/kept", "2"), ("a/new", "2"), ("ab", "1"), ("b/x", "1")];
     let Outcome::Stale(changes) = place.check(&whole) else {
@@ -753,6 +754,6 @@ fn a_folder_is_written_alone() {
 #[test]
 fn a_folder_does_not_hold_its_namesakes() {
     let scope = folder("a");
-    let holds = ["a/b", "ab/c", "a", "b/a/c"].map(|text| scope.holds(&path(text)));
+    let holds = ["a/b", "ab/c", "a", "b/a/c"].map(|text| scope.contains(&path(text)));
     assert_eq!(holds, [true, false, false, false]);
 }

@@ -8,7 +8,7 @@ use fs_err as fs;
 use lurus_spec::file_tree::TreePath;
 use walkdir::WalkDir;
 
-use super::compare::{OnDisk, relative};
+use super::compare::{DirSnapshot, relative_path};
 use super::{Lock, SyncError};
 
 impl Lock {
@@ -23,7 +23,7 @@ impl Lock {
         if !old.is_dir() {
             return Ok(Vec::new());
         }
-        let manifest = OnDisk::manifest(dir)?;
+        let manifest = DirSnapshot::manifest(dir)?;
         let mut moved = Vec::new();
         for entry in WalkDir::new(&old).min_depth(1).contents_first(true) {
             let entry = entry.map_err(io::Error::from)?;
@@ -32,17 +32,17 @@ impl Lock {
                 let _ = std::fs::remove_dir(entry.path());
                 continue;
             }
-            let inside = Utf8Path::from_path(relative(entry.path(), &old));
+            let inside = Utf8Path::from_path(relative_path(entry.path(), &old));
             let path = |cluster: &str| TreePath::new(&format!("{cluster}/{}", inside?)).ok();
             let (Some(before), Some(after)) = (path(from), path(to)) else {
                 continue;
             };
-            let goal = dir.join(after.as_str());
-            if manifest.contains(&before) || fs::symlink_metadata(&goal).is_ok() {
+            let destination = dir.join(after.as_str());
+            if manifest.contains(&before) || fs::symlink_metadata(&destination).is_ok() {
                 continue;
             }
-            fs::create_dir_all(goal.parent().unwrap_or(&new))?;
-            fs::rename(entry.path(), &goal)?;
+            fs::create_dir_all(destination.parent().unwrap_or(&new))?;
+            fs::rename(entry.path(), &destination)?;
             moved.push(after);
         }
         let _ = std::fs::remove_dir(&old);

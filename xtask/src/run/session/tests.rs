@@ -7,7 +7,7 @@ use crate::system::target::On;
 
 impl Shell<'_> {
     /// Gives stages to a runner that has nothing to ask or to lock.
-    pub(in crate::run) fn all(&self, stages: &[Stage]) -> Result<(), Failure> {
+    pub(in crate::run) fn run_stages(&self, stages: &[Stage]) -> Result<(), Failure> {
         let plan = &minimal().plans["hosts"];
         let checked = check(
             plan,
@@ -30,7 +30,7 @@ impl Shell<'_> {
 /// The plan of one step for a healthy cluster.
 fn plan_of(action: Action) -> CheckedPlan {
     let plan = &minimal().plans["hosts"];
-    let state = State::running(plan, |_, _| true, &[].into());
+    let state = State::assume_healthy(plan, |_, _| true, &[].into());
     let stages = vec![Stage::single_step(action, Vec::new())];
     check(plan, On::Hosts, state, stages, Waivers::default()).unwrap()
 }

@@ -4,19 +4,19 @@ use std::collections::BTreeSet;
 
 use lurus_spec::Compiled;
 use lurus_spec::plan::Plan;
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
-use crate::changes::danger::{Obstacle, of_image};
+use crate::changes::danger::{Obstacle, image_dangers};
 use crate::system::outcome::{Failure, refuse};
 
 /// The command that prints a line `MEMBER IMAGE` for each container that runs.
-pub(crate) fn list(plan: &Plan) -> String {
+pub(crate) fn list_images_command(plan: &Plan) -> String {
     let project = format!(
         "label=com.docker.compose.project={}",
         plan.identity().project()
     );
     let format = r#"{{.Label "com.docker.compose.service"}} {{.Image}}"#;
-    quoted(&[
+    shell_line(&[
         "docker",
         "ps",
         "--filter",
@@ -32,7 +32,7 @@ pub(crate) fn check(compiled: &Compiled, plan: &Plan, containers: &str) -> Resul
     let dangers = containers.lines().filter_map(|line| {
         let (member, image) = line.split_once(' ')?;
         let (group, _) = plan.member(&member.parse().ok()?)?;
-        Some(of_image(compiled, plan, group, image))
+        Some(image_dangers(compiled, plan, group, image))
     });
     let refusals = dangers
         .flatten()

@@ -4,7 +4,7 @@ use crate::fixture::minimal;
 use crate::observe::facts::HostFacts;
 use crate::observe::hosts::Observed;
 use crate::safety::{Exception, State, Waivers, check};
-use crate::step::{Action, Outgoing, Reason, Stage, Step, Subject};
+use crate::step::{Action, OutgoingMember, RestartReason, Stage, Step, Subject};
 use crate::system::target::On;
 
 fn plan() -> &'static Plan {
@@ -20,20 +20,20 @@ fn subject(name: &str) -> Subject {
 fn state(down: &[&str]) -> State {
     let is_down =
         |one: &Member| down.contains(&one.name.as_str()) || down.contains(&one.host.as_str());
-    let mut state = State::running(plan(), |_, one| !is_down(one), &[].into());
+    let mut state = State::assume_healthy(plan(), |_, one| !is_down(one), &[].into());
     let hosts = down.iter().filter(|name| name.starts_with("node-"));
     state.skipped_hosts = hosts.map(ToString::to_string).collect();
     state
 }
 
 fn restart(name: &str) -> Stage {
-    let member = Outgoing {
+    let member = OutgoingMember {
         member: subject(name),
         is_running: true,
         switches_over: true,
     };
     Stage::single_step(
-        Action::Restart(vec![member], Reason::Changed, Vec::new()),
+        Action::Restart(vec![member], RestartReason::Changed, Vec::new()),
         Vec::new(),
     )
 }
@@ -84,7 +84,7 @@ fn the_first_check_does_not_stand_in_the_way_of_a_repair() {
     let (mut stuck, mut suspect) = (state(&[]), state(&[]));
     let ready = &mut stuck.groups.get_mut("pg").unwrap().ready;
     ready.remove(&subject("pg-2").instance);
-    suspect.suspects.insert("pg-2".to_owned());
+    suspect.suspect_members.insert("pg-2".to_owned());
     for state in [&stuck, &suspect] {
         let message = restarts(state.clone(), &["pg-2"], false);
         assert!(
@@ -159,7 +159,7 @@ fn a_member_that_does_not_answer_neither_serves_nor_is_down() {
         for one in unreachable.iter().map(|name| subject(name)) {
             let group = state.groups.get_mut(&one.group).unwrap();
             group.ready.remove(&one.instance);
-            group.unanswered.insert(one.instance);
+            group.readiness_unknown.insert(one.instance);
         }
         restarts(state, &[name], false)
     };

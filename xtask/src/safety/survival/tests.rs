@@ -22,7 +22,7 @@ fn empty_cluster() -> prelude::Cluster {
 /// The notes on members that stop together while others are down and others lead, or the refusal. Names are separated by spaces.
 fn stop(plan: &Plan, [names, down, leaders]: [&str; 3], anyway: bool) -> Result<String, String> {
     let runs = |_: &_, one: &Member| down.split(' ').all(|name| name != one.name.as_str());
-    let state = State::running(plan, runs, &leaders.split(' ').map(str::to_owned).collect());
+    let state = State::assume_healthy(plan, runs, &leaders.split(' ').map(str::to_owned).collect());
     let steps = names.split(' ').map(|name| {
         let (group, member) = plan.member(&name.parse().unwrap()).expect(name);
         Step::new(Action::Stop(Subject::of(group, member)), Vec::new())
@@ -54,7 +54,7 @@ fn needs_one_of(plan: &Plan, name: &str, other: &str, what: &str) {
 fn each_store_of_the_example_keeps_its_majority() {
     let plan = &minimal().plans["hosts"];
     for store in ["etcd", "nats", "consul"] {
-        let mut all = plan.conditions.iter();
+        let mut all = plan.survival_conditions.iter();
         let majority = all.find(|one| one.component.as_str() == store && one.minimum == 2);
         let members = &majority.expect(store).of;
         let what = format!("{store} needs a majority");
@@ -66,7 +66,7 @@ fn each_store_of_the_example_keeps_its_majority() {
 fn a_shard_keeps_one_of_its_nodes() {
     let plan = &minimal().plans["hosts"];
     let shard = |what: &str| {
-        let mut all = plan.conditions.iter();
+        let mut all = plan.survival_conditions.iter();
         &all.find(|one| one.what == what).unwrap().of
     };
     let (first, second) = (shard("a node of shard 1"), shard("a node of shard 2"));
@@ -112,7 +112,7 @@ fn a_majority_of_masters_counts_those_that_lead_now() {
     let group = Group::described(plan, redis);
     let [masters, replicas] = [true, false].map(|is_master| {
         let members = group.shards[..2].iter().flatten();
-        let members = members.filter(|name| group.preferred.contains(*name) == is_master);
+        let members = members.filter(|name| group.preferred_primaries.contains(*name) == is_master);
         Vec::from_iter(members.cloned()).join(" ")
     });
     for (leaders, others) in [(&masters, &replicas), (&replicas, &masters)] {
@@ -130,7 +130,7 @@ fn no_condition_of_a_built_in_component_breaks_unnoticed() {
     cluster.add(citus.workers(2).replicas(1));
     let citus = lurus_spec::compile(&cluster).unwrap();
     for plan in [&minimal().plans["hosts"], &citus.plans["hosts"]] {
-        for Condition { of, minimum, .. } in &plan.conditions {
+        for Condition { of, minimum, .. } in &plan.survival_conditions {
             // The virtual IP has no container that a plan could stop.
             if plan.member(&of[0]).is_none() {
                 continue;

@@ -5,7 +5,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use camino::Utf8Path;
 use fs_err as fs;
 
-use super::{DAY, File, Inspection, Time, inspect_certificate};
+use super::{File, Inspection, SECONDS_PER_DAY, Time, inspect_certificate};
 
 /// How long the certificates last, in days.
 const VALID_DAYS: i64 = 200;
@@ -79,15 +79,15 @@ fn inspect_after(
         file("tls.key", key.as_ref()),
     );
     // A certificate of this second would have a day more.
-    inspect_certificate(chain, key, names, now() + days * DAY + 60).unwrap()
+    inspect_certificate(chain, key, names, now() + days * SECONDS_PER_DAY + 60).unwrap()
 }
 
 #[track_caller]
 fn refused(chain: impl AsRef<[u8]>, key: impl AsRef<[u8]>, why: &str) {
-    let looked = inspect_after(chain, key, &[], 0);
+    let inspection = inspect_after(chain, key, &[], 0);
     assert!(
-        looked.refused.iter().any(|line| line.contains(why)),
-        "{looked:?}"
+        inspection.errors.iter().any(|line| line.contains(why)),
+        "{inspection:?}"
     );
 }
 
@@ -95,11 +95,11 @@ fn refused(chain: impl AsRef<[u8]>, key: impl AsRef<[u8]>, why: &str) {
 fn what_belongs_together_is_taken_until_its_end() {
     let provided = issue(&["*.example.com", "example.com"]);
     let names = ["*.example.com", "example.com", "shop.example.com"];
-    let good = |looked: Inspection| {
+    let good = |inspection: Inspection| {
         let Inspection {
-            refused, warnings, ..
-        } = looked;
-        assert_eq!([refused, warnings].concat(), [""; 0]);
+            errors, warnings, ..
+        } = inspection;
+        assert_eq!([errors, warnings].concat(), [""; 0]);
     };
     good(inspect_after(provided.chain(), &provided.key, &names, 0));
     // The same files as other programs and systems save them.
@@ -113,13 +113,13 @@ fn what_belongs_together_is_taken_until_its_end() {
 #[test]
 fn another_key_and_other_names_are_told_at_once() {
     let (one, other) = (issue(&["shop.example.org"]), issue(&[]));
-    let looked = inspect_after(one.chain(), &other.key, &["*.example.com"], 0);
+    let inspection = inspect_after(one.chain(), &other.key, &["*.example.com"], 0);
     assert!(
-        looked.refused[0].contains("another certificate"),
-        "{looked:?}"
+        inspection.errors[0].contains("another certificate"),
+        "{inspection:?}"
     );
     assert_eq!(
-        looked.refused[1],
+        inspection.errors[1],
         "it is for shop.example.org, and not for *.example.com"
     );
 }
@@ -128,10 +128,10 @@ fn another_key_and_other_names_are_told_at_once() {
 fn a_name_that_is_not_covered_is_told() {
     let provided = issue(&["*.example.com"]);
     let names = ["a.example.com", "example.com", "a.b.example.com"];
-    let looked = inspect_after(provided.chain(), &provided.key, &names, 0);
-    assert_eq!(looked.refused, [""; 0]);
+    let inspection = inspect_after(provided.chain(), &provided.key, &names, 0);
+    assert_eq!(inspection.errors, [""; 0]);
     assert_eq!(
-        looked.warnings,
+        inspection.warnings,
         ["it is for *.example.com, and not for example.com, a.b.example.com"]
     );
 }
@@ -172,10 +172,10 @@ fn a_time_is_shown_as_its_day() {
         (1_798_761_599, "2026-12-31"),
         (253_402_300_799, "9999-12-31"),
     ] {
-        assert_eq!(Time::at(seconds).day, day);
+        assert_eq!(Time::from_seconds(seconds).day, day);
     }
-    assert_eq!(Time::stamp(1_798_761_599), "261231235959Z");
-    assert_eq!(Time::stamp(2_524_608_000), "20500101000000Z");
+    assert_eq!(Time::format_asn1(1_798_761_599), "261231235959Z");
+    assert_eq!(Time::format_asn1(2_524_608_000), "20500101000000Z");
 }
 
 #[test]
@@ -247,7 +247,7 @@ fn short_keys_and_broken_hashes_are_refused_anywhere_in_the_chain() {
     for keys in [["rsa:2048", P256], [P256, &format!("{P256} -sha1")]] {
         let good = issued(&[], keys, "sha256");
         assert_eq!(
-            inspect_after(good.chain(), &good.key, &[], 0).refused,
+            inspect_after(good.chain(), &good.key, &[], 0).errors,
             [""; 0]
         );
     }

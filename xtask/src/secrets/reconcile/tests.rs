@@ -54,7 +54,7 @@ impl Fixture {
             &self.workspace,
             &self.compiled,
             Scope::Deployed,
-            MissingPolicy::Named,
+            MissingPolicy::Report,
             edited,
         )
     }
@@ -64,22 +64,22 @@ impl Fixture {
             &self.workspace,
             &self.compiled,
             Scope::Local,
-            MissingPolicy::Named,
+            MissingPolicy::Report,
         )
     }
 
     /// What `up` says about values that `local` shares.
     fn warning(&self) -> Option<String> {
         let values = self.up().unwrap().values;
-        still_shared(&self.workspace, &self.compiled, &self.path(""), &values)
+        shared_values_warning(&self.workspace, &self.compiled, &self.path(""), &values)
     }
 
     /// Writes the files as 0.2.0 did, with one store for all targets, and returns its values.
-    fn as_released(&self) -> BTreeMap<String, String> {
+    fn write_legacy_layout(&self) -> BTreeMap<String, String> {
         self.update(EditPolicy::Refused).unwrap();
         self.edit("PG_APP_PASSWORD", "it's 50% $off");
         let values = self.update(EditPolicy::Refused).unwrap().values;
-        copy(&self.compiled, &self.path(""), &values, |_| true, |_| false).unwrap();
+        write_copies(&self.compiled, &self.path(""), &values, |_| true, |_| false).unwrap();
         values
     }
 
@@ -143,7 +143,7 @@ fn an_edited_password_of_a_running_cluster_leads_to_its_steps() {
     place.update(EditPolicy::Refused).unwrap();
     let old = place.value(".env", NAME);
     place.edit(NAME, "a-password-of-my-own");
-    place.update(EditPolicy::Held).unwrap();
+    place.update(EditPolicy::Pinned).unwrap();
     let deployed = ensure_deployed(&place.workspace, &place.compiled);
     for result in [place.update(EditPolicy::Refused).map(drop), deployed] {
         let Err(Failure::Machine(why)) = result else {
@@ -214,7 +214,7 @@ fn local_has_its_own_values_and_leaves_production_alone() {
 #[test]
 fn an_existing_local_cluster_keeps_its_values_and_loses_what_it_does_not_declare() {
     let mut place = Fixture::new();
-    let values = place.as_released();
+    let values = place.write_legacy_layout();
     let plan = place.compiled.plans.get_mut("local").unwrap();
     plan.secrets
         .retain(|secret| secret.name.env_name().as_str() != "WEB_SESSION");
@@ -259,7 +259,7 @@ fn a_renamed_secret_gets_no_new_value_unasked() {
     };
     write("\nWEB_SESSION=", "\nWEB_FORMER=");
     let store = place.read(".env");
-    for edited in [EditPolicy::Refused, EditPolicy::Held, EditPolicy::Copied] {
+    for edited in [EditPolicy::Refused, EditPolicy::Pinned, EditPolicy::Copied] {
         let Err(Failure::Machine(why)) = place.update(edited) else {
             panic!("what was encrypted with the old value is lost");
         };

@@ -6,8 +6,8 @@ use camino::Utf8Path;
 use lurus_spec::plan::{Plan, Secret};
 
 use super::super::advice::stepwise_change;
-use super::super::declared::{is_key, obstacle};
-use super::super::key_format::random;
+use super::super::declared::{is_encryption_key, rotation_blocker};
+use super::super::key_format::random_value;
 use super::super::store::PreviousValue;
 use super::super::value::variable;
 use crate::system::outcome::Failure;
@@ -29,7 +29,7 @@ pub(super) fn changes<'p>(
     store: &Utf8Path,
     names: &[String],
     values: &BTreeMap<String, String>,
-    begun: &BTreeMap<String, PreviousValue>,
+    in_progress: &BTreeMap<String, PreviousValue>,
     written: &BTreeMap<String, String>,
 ) -> Result<Vec<(&'p Secret, Values)>, Failure> {
     let secrets = plan.secrets.iter();
@@ -38,12 +38,12 @@ pub(super) fn changes<'p>(
         .iter()
         .map(|name| variable(&plan.folder, &variables, name));
     let named: BTreeSet<String> = named.collect::<Result<_, Failure>>()?;
-    let is_all = named.is_empty() && begun.is_empty();
+    let is_all = named.is_empty() && in_progress.is_empty();
     let mut changes = Vec::new();
     for secret in &plan.secrets {
         let name = secret.name.env_name().to_string();
         let is_named = named.contains(&name);
-        let has_begun = begun.get(&name);
+        let has_begun = in_progress.get(&name);
         if !is_all && !is_named && has_begun.is_none() {
             continue;
         }
@@ -57,7 +57,7 @@ pub(super) fn changes<'p>(
             )));
         };
         let runs_with = written.get(&name).or(has_begun.map(|old| &old.value));
-        if let Some(why) = obstacle(plan, secret) {
+        if let Some(why) = rotation_blocker(plan, secret) {
             if is_named || runs_with.is_some() {
                 let back =
                     runs_with.map_or_default(|_| format!(" Put the old value back into {store}."));
@@ -68,7 +68,7 @@ pub(super) fn changes<'p>(
             eprint(&format!("{WARNING}skipped:{WARNING:#} {name}. {why}\n"));
             continue;
         }
-        if is_all && is_key(plan, secret) {
+        if is_all && is_encryption_key(plan, secret) {
             let command = stepwise_change(plan.folder.as_str(), &[&name], on.name());
             eprint(&format!(
                 "{WARNING}skipped:{WARNING:#} {name}. An application may have encrypted data with it. `{command}` replaces it, and keeps the old value.\n"
@@ -77,7 +77,7 @@ pub(super) fn changes<'p>(
         }
         let (new, old) = match (runs_with, &secret.given) {
             (Some(old), _) => (value.clone(), old.clone()),
-            (None, None) => (random(secret.form)?, value.clone()),
+            (None, None) => (random_value(secret.form)?, value.clone()),
             (None, Some(_)) if is_named && plan.is_login(&secret.name) => {
                 return Err(Failure::Machine(format!(
                     "{name} is a registry login, which no member has: write the new value into {store}, and `cargo xtask rollout {}` uses it",

@@ -15,7 +15,7 @@ type AgeOutput = Result<Vec<u8>, String>;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum DecryptError {
     /// It is encrypted to other keys.
-    OtherKey,
+    WrongKey,
     /// The identity is no private key that `age` can use.
     BadIdentity,
     /// The identity's passphrase is wrong, or could not be asked for.
@@ -28,10 +28,10 @@ pub(super) fn ensure_installed() -> Result<(), Failure> {
 }
 
 /// Encrypts to public keys. Unlike a recipients file, `--recipient` fails on a key that `age` does not support.
-pub(super) fn encrypt(recipients: &[&str], plain: &[u8]) -> Result<AgeOutput, Failure> {
+pub(super) fn encrypt(recipients: &[&str], plaintext: &[u8]) -> Result<AgeOutput, Failure> {
     let mut arguments = vec!["--armor"];
     arguments.extend(recipients.iter().flat_map(|key| ["--recipient", key]));
-    run("age", &arguments, plain)
+    run("age", &arguments, plaintext)
 }
 
 pub(super) fn decrypt(
@@ -51,7 +51,7 @@ pub(super) fn decrypt(
         if why.starts_with("reading \"") {
             DecryptError::BadIdentity
         } else if why.contains("no identity matched") || why.contains("did not match") {
-            DecryptError::OtherKey
+            DecryptError::WrongKey
         } else if why.contains("passphrase") || why.contains("password") {
             DecryptError::Passphrase
         } else {
@@ -61,7 +61,7 @@ pub(super) fn decrypt(
 }
 
 /// A new private key.
-pub(super) fn generate() -> Result<String, Failure> {
+pub(super) fn generate_key() -> Result<String, Failure> {
     let printed = run("age-keygen", &[], b"")?;
     let printed = printed.map_err(|why| Failure::Machine(format!("age-keygen: {why}")))?;
     let printed = String::from_utf8_lossy(&printed);
@@ -71,7 +71,7 @@ pub(super) fn generate() -> Result<String, Failure> {
 }
 
 /// The public half of a private age key; `None` if the text is none.
-pub(super) fn public(private: &str) -> Result<Option<String>, Failure> {
+pub(super) fn public_key(private: &str) -> Result<Option<String>, Failure> {
     let printed = run("age-keygen", &["-y"], private.as_bytes())?.unwrap_or_default();
     let printed = String::from_utf8_lossy(&printed);
     Ok(printed.lines().next().map(str::to_owned))

@@ -4,7 +4,7 @@
 
 const FORMAT: &str = "lurus-secret/1";
 /// The plaintext is padded to a multiple of this.
-const BLOCK: usize = 256;
+const PADDING_BLOCK_SIZE: usize = 256;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Envelope<'a> {
@@ -18,7 +18,7 @@ impl<'a> Envelope<'a> {
         let (cluster, name, length) = (self.cluster, self.name, self.content.len());
         let mut bytes = format!("{FORMAT} {cluster} {name} {length}\n").into_bytes();
         bytes.extend(self.content);
-        bytes.resize(bytes.len().next_multiple_of(BLOCK), b' ');
+        bytes.resize(bytes.len().next_multiple_of(PADDING_BLOCK_SIZE), b' ');
         bytes
     }
 

@@ -14,17 +14,17 @@ use super::envelope::Envelope;
 use super::item::is_item;
 use super::label::{EXTENSION, Label};
 use super::readers::{self, Readers};
-use crate::repo::commit::uncommitted;
+use crate::repo::commit::list_uncommitted;
 use crate::repo::workspace::Workspace;
 use crate::system::environment;
 use crate::system::outcome::Failure;
-use crate::system::remote::each;
+use crate::system::remote::parallel_map;
 use crate::system::stray_files::is_stray;
 
-pub(super) const READERS: &str = "readers";
+pub(super) const READERS_FILE: &str = "readers";
 /// The name of the cluster's key. No variable has a hyphen, so none collides with it where file names ignore case.
-pub(super) const KEY: &str = "cluster-key";
-pub(super) const PUBLIC: &str = "cluster-key.pub";
+pub(super) const CLUSTER_KEY_NAME: &str = "cluster-key";
+pub(super) const PUBLIC_KEY_FILE: &str = "cluster-key.pub";
 
 /// Contents by the name of their item: the variable of a secret, or the path of a file from the cluster's generated folder.
 pub(super) type Items = BTreeMap<String, Vec<u8>>;
@@ -32,25 +32,25 @@ pub(super) type Items = BTreeMap<String, Vec<u8>>;
 /// What is about to be sealed: the content and the label of each item.
 pub(super) type Drafts = BTreeMap<String, (Vec<u8>, Label)>;
 
-pub(super) struct Folder<'a> {
+pub(super) struct SealedFolder<'a> {
     pub(super) workspace: &'a Workspace,
     pub(super) compiled: &'a Compiled,
     pub(super) path: Utf8PathBuf,
 }
 
-impl<'a> Folder<'a> {
+impl<'a> SealedFolder<'a> {
     /// Like its volumes, the folder of a renamed cluster keeps the first name, unless somebody has moved it.
     pub(super) fn of(workspace: &'a Workspace, compiled: &'a Compiled) -> Self {
-        let [moved, first] = [compiled.name.as_str(), compiled.known_as()].map(|name| Self {
+        let [moved, first] = [compiled.name.as_str(), compiled.deployed_name()].map(|name| Self {
             workspace,
             compiled,
-            path: workspace.secrets().join(name),
+            path: workspace.secrets_dir().join(name),
         });
         if moved.exists() { moved } else { first }
     }
 
     pub(super) fn exists(&self) -> bool {
-        self.file(KEY).exists() || self.path.join(PUBLIC).exists()
+        self.file(CLUSTER_KEY_NAME).exists() || self.path.join(PUBLIC_KEY_FILE).exists()
     }
 
     pub(super) fn display_path(&self) -> &Utf8Path {
@@ -59,7 +59,7 @@ impl<'a> Folder<'a> {
     }
 
     /// The folder of the working copy.
-    pub(super) fn working(&self) -> Utf8PathBuf {
+    pub(super) fn working_dir(&self) -> Utf8PathBuf {
         self.workspace.generated.join(self.compiled.name.as_str())
     }
 
@@ -77,10 +77,10 @@ impl<'a> Folder<'a> {
         Ok(read(&self.path.join(file))?.unwrap_or_default())
     }
 
-    /// The readers in a text of [`READERS`].
+    /// The readers in a text of [`READERS_FILE`].
     pub(super) fn parse_readers(&self, text: &str) -> Result<Readers, Failure> {
         readers::parse(text).map_err(|problems| {
-            let file = self.display_path().join(READERS);
+            let file = self.display_path().join(READERS_FILE);
             let lines = problems.iter().map(|why| format!("\n  {file}:{why}"));
             let lines: String = lines.collect();
             Failure::Machine(format!("the list of readers cannot be used:{lines}"))
@@ -88,7 +88,7 @@ impl<'a> Folder<'a> {
     }
 
     pub(super) fn readers(&self) -> Result<Readers, Failure> {
-        self.parse_readers(&self.text(READERS)?)
+        self.parse_readers(&self.text(READERS_FILE)?)
     }
 
     /// All items, still encrypted.
@@ -108,7 +108,7 @@ impl<'a> Folder<'a> {
         drafts: &Drafts,
     ) -> Result<BTreeMap<String, (String, Label)>, Failure> {
         let drafts = Vec::from_iter(drafts);
-        let encrypted = each(&drafts, |(name, (content, _))| {
+        let encrypted = parallel_map(&drafts, |(name, (content, _))| {
             self.encrypt(&[recipient], name, content)
         });
         let mut written = BTreeMap::new();
@@ -116,7 +116,7 @@ impl<'a> Folder<'a> {
             let (file, sealed) = (self.file(name), sealed?);
             let label = label
                 .clone()
-                .sealed(recipient, name, content, sealed.as_bytes());
+                .with_sealed_file(recipient, name, content, sealed.as_bytes());
             fs::create_dir_all(parent(&file))?;
             // After an interruption between the two, git still has the label of the old file.
             self.write_label(name, &label)?;
@@ -148,7 +148,7 @@ impl<'a> Folder<'a> {
         content: &[u8],
     ) -> Result<String, Failure> {
         let envelope = Envelope {
-            cluster: self.compiled.known_as(),
+            cluster: self.compiled.deployed_name(),
             name,
             content,
         };
@@ -159,23 +159,23 @@ impl<'a> Folder<'a> {
     }
 
     /// The content of a decrypted file, or why it is not that of this item.
-    pub(super) fn content(&self, name: &str, plain: &[u8]) -> Result<Vec<u8>, String> {
-        let why = match Envelope::parse(plain) {
-            Some(own) if own.cluster == self.compiled.known_as() && own.name == name => {
+    pub(super) fn content(&self, name: &str, plaintext: &[u8]) -> Result<Vec<u8>, String> {
+        let why = match Envelope::parse(plaintext) {
+            Some(own) if own.cluster == self.compiled.deployed_name() && own.name == name => {
                 return Ok(own.content.to_vec());
             }
             Some(other) => format!("is a copy of {} of {}", other.name, other.cluster),
             None => "was not written by this version of Lurus".to_owned(),
         };
-        Err(self.restore(name, &why))
+        Err(self.restore_advice(name, &why))
     }
 
-    pub(super) fn damaged(&self, name: &str) -> String {
-        self.restore(name, "is truncated or damaged")
+    pub(super) fn damaged_message(&self, name: &str) -> String {
+        self.restore_advice(name, "is truncated or damaged")
     }
 
     /// A problem with a file, and how to get an earlier version.
-    pub(super) fn restore(&self, name: &str, why: &str) -> String {
+    pub(super) fn restore_advice(&self, name: &str, why: &str) -> String {
         let file = format!("{}/{name}.age", self.display_path());
         format!(
             "{file} {why}: find a good version with `git log -- {file}`, and run `git checkout COMMIT -- {file}`"
@@ -188,10 +188,16 @@ impl<'a> Folder<'a> {
     }
 
     /// How many files wait for a commit. Fails if git ignores one, as a rule `secrets/` does: `git add` would skip it in silence.
-    pub(super) fn uncommitted(&self) -> Result<usize, Failure> {
+    pub(super) fn uncommitted_count(&self) -> Result<usize, Failure> {
         let mut git = environment::git();
         git.args(["ls-files", "--others", "--ignored", "--exclude-standard"]);
-        git.args(["--", "*.age", &format!("*{EXTENSION}"), READERS, PUBLIC]);
+        git.args([
+            "--",
+            "*.age",
+            &format!("*{EXTENSION}"),
+            READERS_FILE,
+            PUBLIC_KEY_FILE,
+        ]);
         let Ok(ignored) = git.current_dir(&self.path).output() else {
             return Ok(0);
         };
@@ -202,13 +208,16 @@ impl<'a> Folder<'a> {
                 "git ignores {file}, so nobody else would get it: delete the rule that `git check-ignore -v {file}` shows, and commit the folder"
             )));
         }
-        Ok(uncommitted(&self.path)?.len())
+        Ok(list_uncommitted(&self.path)?.len())
     }
 }
 
 /// Creates the folder of a file below `provided/`, which only its owner can enter.
-pub(super) fn create_folder(folder: &Folder<'_>, file: &Utf8Path) -> Result<(), Failure> {
+pub(super) fn create_folder(folder: &SealedFolder<'_>, file: &Utf8Path) -> Result<(), Failure> {
     fs::create_dir_all(parent(file))?;
     let private = std::fs::Permissions::from_mode(0o700);
-    Ok(fs::set_permissions(folder.working().join(FOLDER), private)?)
+    Ok(fs::set_permissions(
+        folder.working_dir().join(FOLDER),
+        private,
+    )?)
 }

@@ -7,15 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use fs_err as fs;
 
 use super::age::is_complete;
-use super::folder::{Folder, KEY};
-use super::item::{group, is_item};
+use super::folder::{CLUSTER_KEY_NAME, SealedFolder};
+use super::item::{display_name, is_item};
 use super::label::{EXTENSION, Label, Lineage, id};
-use super::winner::newest;
-use crate::repo::commit::{Git, next};
+use super::winner::newest_versions;
+use crate::repo::commit::{Git, next_batch_object};
 use crate::system::outcome::Failure;
 
 /// `git log`, whatever the user has configured.
-const LOG: &str = "-c log.follow=false -c diff.relative=false -c core.quotePath=false \
+const GIT_LOG: &str = "-c log.follow=false -c diff.relative=false -c core.quotePath=false \
                    log --no-show-signature --ignore-missing --full-history --date-order --root --no-renames";
 
 pub(super) struct Version {
@@ -25,7 +25,7 @@ pub(super) struct Version {
 }
 
 pub(super) struct History<'a> {
-    folder: &'a Folder<'a>,
+    folder: &'a SealedFolder<'a>,
     /// The path of the folder in its repository, if there is one.
     prefix: Option<String>,
     /// By item: the file on disk, then commits from the oldest on, then stages.
@@ -35,8 +35,8 @@ pub(super) struct History<'a> {
 }
 
 impl<'a> History<'a> {
-    pub(super) fn read(folder: &'a Folder<'a>) -> Result<Self, Failure> {
-        let prefix = match Git(&folder.path).ask(&["rev-parse", "--show-prefix"]) {
+    pub(super) fn read(folder: &'a SealedFolder<'a>) -> Result<Self, Failure> {
+        let prefix = match Git(&folder.path).try_run(&["rev-parse", "--show-prefix"]) {
             Ok(Ok(prefix)) => Some(prefix),
             Ok(Err(why)) if !why.contains("not a git repository") => {
                 return Err(Failure::Machine(format!(
@@ -57,13 +57,13 @@ impl<'a> History<'a> {
         history.read_files()?;
         history
             .versions
-            .retain(|name, _| is_item(name) || name == KEY);
+            .retain(|name, _| is_item(name) || name == CLUSTER_KEY_NAME);
         Ok(history)
     }
 
     fn read_commits(&mut self) -> Result<(), Failure> {
         let log = self.git(&format!(
-            "{LOG} --reverse -c --name-only --format=/%h HEAD MERGE_HEAD -- *{EXTENSION}"
+            "{GIT_LOG} --reverse -c --name-only --format=/%h HEAD MERGE_HEAD -- *{EXTENSION}"
         ))?;
         let (mut commit, mut wanted) = ("", Vec::new());
         for line in log.lines() {
@@ -116,7 +116,10 @@ impl<'a> History<'a> {
 
     fn read_files(&mut self) -> Result<(), Failure> {
         let mut files = self.folder.read()?;
-        files.extend(fs::read(self.folder.file(KEY)).map(|key| (KEY.to_owned(), key)));
+        files.extend(
+            fs::read(self.folder.file(CLUSTER_KEY_NAME))
+                .map(|key| (CLUSTER_KEY_NAME.to_owned(), key)),
+        );
         for (name, sealed) in &files {
             let label = self.label_of(name, sealed, self.folder.label(name)?);
             let is_copy =
@@ -149,59 +152,62 @@ impl<'a> History<'a> {
     fn label_of(&self, name: &str, sealed: &[u8], beside: Option<Label>) -> Label {
         let mut known = beside
             .iter()
-            .chain(self.of(name).iter().rev().map(|one| &one.label));
+            .chain(self.versions_of(name).iter().rev().map(|one| &one.label));
         let file = id(sealed);
         let own = known.find(|label| label.file == file).cloned();
         own.unwrap_or_else(|| Label::implied(sealed))
     }
 
-    fn of(&self, name: &str) -> &[Version] {
+    fn versions_of(&self, name: &str) -> &[Version] {
         self.versions.get(name).map_or(&[], Vec::as_slice)
     }
 
     /// The label of the file on disk, unless that is missing or damaged.
-    pub(super) fn current(&self, name: &str) -> Option<&Label> {
-        let own = self.of(name).first().filter(|one| one.revision.is_none());
+    pub(super) fn current_label(&self, name: &str) -> Option<&Label> {
+        let own = self
+            .versions_of(name)
+            .first()
+            .filter(|one| one.revision.is_none());
         own.map(|one| &one.label)
     }
 
     pub(super) fn newest(&self, name: &str) -> Vec<&Version> {
-        newest(self.of(name), |one| &one.label.lineage)
+        newest_versions(self.versions_of(name), |one| &one.label.lineage)
     }
 
     /// The lineage that replaces every version of an item.
-    pub(super) fn all(&self, name: &str) -> Lineage {
-        self.of(name)
+    pub(super) fn merged_lineage(&self, name: &str) -> Lineage {
+        self.versions_of(name)
             .iter()
             .flat_map(|one| one.label.lineage.iter().cloned())
             .collect()
     }
 
     /// Whether the file of an item is not its only newest version. A deleted or damaged file is another matter.
-    pub(super) fn is_disputed(&self, name: &str) -> bool {
-        (self.conflicted.contains(name) || self.current(name).is_some())
+    pub(super) fn has_conflict(&self, name: &str) -> bool {
+        (self.conflicted.contains(name) || self.current_label(name).is_some())
             && self.newest(name).iter().any(|one| one.revision.is_some())
     }
 
-    pub(super) fn disputed(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn conflicting_items(&self) -> impl Iterator<Item = &str> {
         self.versions
             .keys()
             .map(String::as_str)
-            .filter(|name| self.is_disputed(name))
+            .filter(|name| self.has_conflict(name))
     }
 
     /// Fails with the name of each item that a merge or a revert has taken back, or has left in conflict.
-    pub(super) fn ensure_settled(&self) -> Result<(), Failure> {
-        let lines = self.disputed().map(|name| {
+    pub(super) fn ensure_no_conflicts(&self) -> Result<(), Failure> {
+        let lines = self.conflicting_items().map(|name| {
             let newest = self.newest(name);
             let commits: Vec<&str> = newest
                 .iter()
                 .filter_map(|one| one.revision.as_deref())
                 .collect();
-            let what = if name == KEY {
+            let what = if name == CLUSTER_KEY_NAME {
                 "the list of readers"
             } else {
-                group(name)
+                display_name(name)
             };
             match self.conflicted.contains(name) {
                 true => format!("\n  {what} has a merge conflict"),
@@ -225,7 +231,7 @@ impl<'a> History<'a> {
             return Ok(version.revision.clone());
         }
         for tips in ["HEAD", "--all --reflog"] {
-            let log = self.git(&format!("{LOG} --format=%h {tips} -- {name}.age"))?;
+            let log = self.git(&format!("{GIT_LOG} --format=%h {tips} -- {name}.age"))?;
             for commit in log.lines() {
                 if self.file(Some(commit), name)?.is_some() {
                     return Ok(Some(commit.to_owned()));
@@ -258,7 +264,9 @@ impl<'a> History<'a> {
             Some(":2") => "as checked out before the conflict".to_owned(),
             Some(":3") => "the change that git is applying".to_owned(),
             Some(commit) => self
-                .git(&format!("{LOG} -1 --format=%as,%x20%an:%x20%s {commit} --"))?
+                .git(&format!(
+                    "{GIT_LOG} -1 --format=%as,%x20%an:%x20%s {commit} --"
+                ))?
                 .trim()
                 .to_owned(),
         })
@@ -278,7 +286,10 @@ impl<'a> History<'a> {
         let printed =
             Git(&self.folder.path).run(&["cat-file", "--batch"], &names.collect::<String>())?;
         let mut rest = printed.as_slice();
-        Ok(wanted.iter().map(|_| next(&mut rest)).collect())
+        Ok(wanted
+            .iter()
+            .map(|_| next_batch_object(&mut rest))
+            .collect())
     }
 
     /// Runs git with these words. No name of an item has a space.

@@ -9,11 +9,11 @@ use lurus_spec::file_tree::digest;
 
 use super::super::file::{read, write_private};
 use super::super::provided::FOLDER;
-use super::folder::{Folder, create_folder};
+use super::folder::{SealedFolder, create_folder};
 use super::label::Lineage;
 use crate::system::outcome::Failure;
 
-pub(crate) const INDEX: &str = "sealed.txt";
+pub(crate) const INDEX_FILE: &str = "sealed.txt";
 
 #[derive(Default)]
 pub(super) struct Index {
@@ -31,12 +31,12 @@ pub(super) struct Digests {
     content: String,
 }
 
-fn path(folder: &Folder<'_>) -> Utf8PathBuf {
-    folder.working().join(FOLDER).join(INDEX)
+fn path(folder: &SealedFolder<'_>) -> Utf8PathBuf {
+    folder.working_dir().join(FOLDER).join(INDEX_FILE)
 }
 
 impl Index {
-    pub(super) fn read(folder: &Folder<'_>) -> Result<Self, Failure> {
+    pub(super) fn read(folder: &SealedFolder<'_>) -> Result<Self, Failure> {
         let mut index = Self::default();
         for line in read(&path(folder))?.unwrap_or_default().lines() {
             match line.split(' ').collect::<Vec<_>>()[..] {
@@ -60,7 +60,7 @@ impl Index {
         Ok(index)
     }
 
-    pub(super) fn write(&self, folder: &Folder<'_>) -> Result<(), Failure> {
+    pub(super) fn write(&self, folder: &SealedFolder<'_>) -> Result<(), Failure> {
         let mut text = format!("{} {}\n", self.recipient, self.key_files);
         for (name, Digests { sealed, content }) in &self.items {
             text += &format!("{name} {sealed} {content}\n");
@@ -86,7 +86,7 @@ impl Index {
     }
 
     /// Whether an item had this content.
-    pub(super) fn has(&self, name: &str, content: &[u8]) -> bool {
+    pub(super) fn has_content(&self, name: &str, content: &[u8]) -> bool {
         let item = self.items.get(name);
         item.is_some_and(|item| item.content == digest(content))
     }

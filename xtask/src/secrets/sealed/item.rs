@@ -6,7 +6,7 @@ use lurus_spec::Compiled;
 use lurus_spec::literal::{EnvName, Name};
 use lurus_spec::plan::{Content, Tls};
 
-use super::super::declared::by_rollout;
+use super::super::declared::deployed_by_rollout;
 use super::super::provided::FOLDER;
 use super::super::store::{previous_values, with_replaced};
 use super::super::tls;
@@ -26,11 +26,11 @@ pub(super) fn is_item(name: &str) -> bool {
 }
 
 /// How the line begins that has the value of a target.
-pub(super) const DEPLOYED: &str = "# Deployed on ";
+pub(super) const DEPLOYED_PREFIX: &str = "# Deployed on ";
 
 /// The target and the value in such a line.
-pub(super) fn deployed(line: &str) -> Option<(&str, &str)> {
-    line.strip_prefix(DEPLOYED)?.split_once(": ")
+pub(super) fn parse_deployed_line(line: &str) -> Option<(&str, &str)> {
+    line.strip_prefix(DEPLOYED_PREFIX)?.split_once(": ")
 }
 
 /// The value in a secret's item.
@@ -40,21 +40,26 @@ pub(super) fn value<'c>(name: &str, content: &'c [u8]) -> Option<&'c str> {
 }
 
 /// What messages call an item: certificates and keys go by their folder, because they only work together.
-pub(super) fn group(name: &str) -> &str {
+pub(super) fn display_name(name: &str) -> &str {
     let is_of_members = name.split('/').nth(1) == Some(Tls::FOLDER);
     let end = name.match_indices('/').nth(1 + usize::from(is_of_members));
     end.map_or(name, |(end, _)| &name[..end])
 }
 
 /// `API_TOKEN, provided/web`
-pub(super) fn listed<'n>(names: impl IntoIterator<Item = &'n String>) -> String {
-    let groups: BTreeSet<&str> = names.into_iter().map(|name| group(name)).collect();
+pub(super) fn format_names<'n>(names: impl IntoIterator<Item = &'n String>) -> String {
+    let groups: BTreeSet<&str> = names.into_iter().map(|name| display_name(name)).collect();
     Vec::from_iter(groups).join(", ")
 }
 
 /// The content that has won, with the loser's values among its earlier ones: hosts may have those, and a rollout has to replace them.
-pub(super) fn inherit(compiled: &Compiled, name: &str, winner: &[u8], loser: &[u8]) -> Vec<u8> {
-    if !by_rollout(compiled).contains(name) {
+pub(super) fn merge_previous_values(
+    compiled: &Compiled,
+    name: &str,
+    winner: &[u8],
+    loser: &[u8],
+) -> Vec<u8> {
+    if !deployed_by_rollout(compiled).contains(name) {
         return winner.to_vec();
     }
     let [own, other] = [winner, loser].map(String::from_utf8_lossy);

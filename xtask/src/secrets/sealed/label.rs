@@ -7,8 +7,8 @@ use std::fmt;
 
 use lurus_spec::file_tree::digest;
 
-use super::super::store::olds;
-use super::item::{deployed, is_secret};
+use super::super::store::pending_old_values;
+use super::item::{is_secret, parse_deployed_line};
 
 pub(super) const EXTENSION: &str = ".version";
 
@@ -23,7 +23,7 @@ pub(super) struct Label {
     pub(super) recipient: String,
     pub(super) lineage: Lineage,
     /// The target on which its rotation is unfinished.
-    pub(super) rotating: String,
+    pub(super) rotating_target: String,
     /// The targets that still have another value.
     pub(super) not_deployed: BTreeSet<String>,
     /// For a CA and the certificates that it has issued, the [`id`] of the CA's certificate.
@@ -43,7 +43,7 @@ pub(super) fn id(file: &[u8]) -> String {
 }
 
 /// The entry in the lineage of the cluster's key which says that this version has removed a reader's key.
-pub(super) fn removal(version: &str, key: &str) -> String {
+pub(super) fn removal_entry(version: &str, key: &str) -> String {
     format!("{version}-{}", id(key.as_bytes()))
 }
 
@@ -62,7 +62,7 @@ impl Label {
     }
 
     /// The label of a new version, until that is sealed.
-    pub(super) fn replacing(lineage: Lineage) -> Self {
+    pub(super) fn for_new_version(lineage: Lineage) -> Self {
         Self {
             lineage,
             ..Self::default()
@@ -70,7 +70,7 @@ impl Label {
     }
 
     /// The label of this version in this file.
-    pub(super) fn sealed(
+    pub(super) fn with_sealed_file(
         mut self,
         recipient: &str,
         name: &str,
@@ -83,9 +83,9 @@ impl Label {
         (self.file, self.recipient) = (id(file), recipient.to_owned());
         if is_secret(name) {
             let text = String::from_utf8_lossy(content);
-            let targets = text.lines().filter_map(deployed);
+            let targets = text.lines().filter_map(parse_deployed_line);
             self.not_deployed = targets.map(|(target, _)| target.to_owned()).collect();
-            self.rotating = olds(&text)
+            self.rotating_target = pending_old_values(&text)
                 .get(name)
                 .map_or("", |old| old.target())
                 .to_owned();
@@ -112,7 +112,7 @@ impl Label {
             file: version.next()?,
             recipient: version.next()?,
             lineage: Some(Lineage::from_iter(version)).filter(|ids| !ids.is_empty())?,
-            rotating: word("rotating").unwrap_or_default(),
+            rotating_target: word("rotating").unwrap_or_default(),
             not_deployed: words("not-deployed").unwrap_or_default(),
             ca: word("ca").unwrap_or_default(),
             names: words("names").unwrap_or_default(),
@@ -136,7 +136,7 @@ impl fmt::Display for Label {
             words(&self.lineage)
         )?;
         for (name, value) in [
-            ("rotating", &self.rotating),
+            ("rotating", &self.rotating_target),
             ("not-deployed", &words(&self.not_deployed)),
             ("ca", &self.ca),
             ("names", &words(&self.names)),

@@ -6,17 +6,17 @@ use fs_err as fs;
 use lurus_spec::Compiled;
 
 use super::super::advice::stepwise_change;
-use super::super::declared::{by_rollout, declared};
+use super::super::declared::{declared_secrets, deployed_by_rollout};
 use super::super::file::parent;
 use super::super::logins;
 use super::super::provided::FOLDER;
 use super::super::scope::Scope;
 use super::super::tls::{self, SharedFiles};
 use super::age::is_complete;
-use super::folder::{Folder, Items, KEY};
+use super::folder::{CLUSTER_KEY_NAME, Items, SealedFolder};
 use super::history::History;
-use super::item::listed;
-use super::key::published;
+use super::item::format_names;
+use super::key::read_public_key;
 use super::label::Label;
 use crate::observe::drift::abbreviate;
 use crate::repo::workspace::Workspace;
@@ -27,18 +27,18 @@ type Labels<'h> = BTreeMap<String, &'h Label>;
 
 /// The problems that would stop a rollout, each with what to type.
 pub(crate) fn lint(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<String>, Failure> {
-    let (folder, mut problems) = (Folder::of(workspace, compiled), Vec::new());
+    let (folder, mut problems) = (SealedFolder::of(workspace, compiled), Vec::new());
     if !folder.exists() {
         return Ok(problems);
     }
     let history = History::read(&folder)?;
-    if let Err(Failure::Machine(why)) = history.ensure_settled() {
+    if let Err(Failure::Machine(why)) = history.ensure_no_conflicts() {
         return Ok(vec![why]);
     }
     let mut files = folder.read()?;
     let labels = files
         .keys()
-        .filter_map(|name| Some((name.clone(), history.current(name)?)));
+        .filter_map(|name| Some((name.clone(), history.current_label(name)?)));
     let (unknown, labels): (Labels<'_>, Labels<'_>) =
         labels.partition(|(_, label)| label.is_implied());
     // COMPAT(0.3.0): files without labels.
@@ -49,19 +49,19 @@ pub(crate) fn lint(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<Str
             folder.command("seal")
         ));
     }
-    match published(&folder) {
-        Ok(recipient) => problems.extend(former_key(&folder, &labels, &recipient)),
+    match read_public_key(&folder) {
+        Ok(recipient) => problems.extend(former_key_problem(&folder, &labels, &recipient)),
         Err(Failure::Machine(why)) => problems.push(why),
         Err(other) => return Err(other),
     }
-    problems.extend(not_deployed(compiled, &labels));
-    problems.extend(not_provided(&folder, &files));
-    let key = fs::read(folder.file(KEY)).unwrap_or_default();
-    files.insert(KEY.to_owned(), key);
+    problems.extend(undeployed_values(compiled, &labels));
+    problems.extend(missing_provided_files(&folder, &files));
+    let key = fs::read(folder.file(CLUSTER_KEY_NAME)).unwrap_or_default();
+    files.insert(CLUSTER_KEY_NAME.to_owned(), key);
     let mut seen = BTreeMap::new();
     for (name, sealed) in &files {
         if !is_complete(sealed) {
-            problems.push(folder.damaged(name));
+            problems.push(folder.damaged_message(name));
         } else if let Some(other) = seen.insert(sealed, name) {
             let display_path = folder.display_path();
             problems.push(format!(
@@ -70,7 +70,7 @@ pub(crate) fn lint(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<Str
         }
     }
     let mut generated = Vec::new();
-    for (name, secret) in declared(compiled, Scope::Deployed) {
+    for (name, secret) in declared_secrets(compiled, Scope::Deployed) {
         match &secret.given {
             Some(from) if !files.contains_key(&name) && !logins::is_external(compiled, secret) => {
                 problems.push(format!(
@@ -84,7 +84,7 @@ pub(crate) fn lint(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<Str
         }
     }
     for shared in tls::sealed_files(workspace, compiled) {
-        problems.extend(certificates(&folder, &shared, &files, &labels));
+        problems.extend(certificate_problems(&folder, &shared, &files, &labels));
         generated.extend(shared.members.into_keys().chain([shared.ca]));
     }
     generated.retain(|name| !files.contains_key(name));
@@ -99,8 +99,12 @@ pub(crate) fn lint(workspace: &Workspace, compiled: &Compiled) -> Result<Vec<Str
     Ok(problems)
 }
 
-fn former_key(folder: &Folder<'_>, labels: &Labels<'_>, recipient: &str) -> Option<String> {
-    let names = listed(
+fn former_key_problem(
+    folder: &SealedFolder<'_>,
+    labels: &Labels<'_>,
+    recipient: &str,
+) -> Option<String> {
+    let names = format_names(
         labels
             .keys()
             .filter(|name| labels[*name].recipient != recipient),
@@ -115,12 +119,12 @@ fn former_key(folder: &Folder<'_>, labels: &Labels<'_>, recipient: &str) -> Opti
 }
 
 /// The values that wait for a rotation. A cluster may run on only one of its targets, so it is enough that one has the value.
-fn not_deployed(compiled: &Compiled, labels: &Labels<'_>) -> Vec<String> {
-    let (cluster, by_rollout) = (compiled.name.as_str(), by_rollout(compiled));
-    let problems = declared(compiled, Scope::Deployed).into_iter().filter_map(|(name, secret)| {
+fn undeployed_values(compiled: &Compiled, labels: &Labels<'_>) -> Vec<String> {
+    let (cluster, by_rollout) = (compiled.name.as_str(), deployed_by_rollout(compiled));
+    let problems = declared_secrets(compiled, Scope::Deployed).into_iter().filter_map(|(name, secret)| {
         let label = labels.get(&name)?;
-        if !label.rotating.is_empty() {
-            let resume = stepwise_change(cluster, &[], &label.rotating);
+        if !label.rotating_target.is_empty() {
+            let resume = stepwise_change(cluster, &[], &label.rotating_target);
             return Some(format!("the rotation of {name} is unfinished: a reader runs `{resume}`, and commits secrets/"));
         }
         let rotate = stepwise_change(cluster, &[&name], label.not_deployed.first()?);
@@ -137,15 +141,15 @@ fn not_deployed(compiled: &Compiled, labels: &Labels<'_>) -> Vec<String> {
     problems.collect()
 }
 
-fn not_provided(folder: &Folder<'_>, files: &Items) -> BTreeSet<String> {
+fn missing_provided_files(folder: &SealedFolder<'_>, files: &Items) -> BTreeSet<String> {
     let cluster = &folder.compiled.name;
     let workloads = Scope::Deployed
         .plans(folder.compiled)
         .flat_map(|plan| &plan.workloads);
-    let problems = workloads.flat_map(|workload| &workload.provided).filter_map(|provided| {
+    let problems = workloads.flat_map(|workload| &workload.provided_files).filter_map(|provided| {
         let (name, needed) = (&provided.name, provided.content.files());
-        let is_there = needed.iter().all(|file| files.contains_key(&format!("{FOLDER}/{name}/{file}")));
-        (!is_there && !crate::secrets::provided::is_issued(folder.compiled, name.as_str())).then(|| {
+        let files_exist = needed.iter().all(|file| files.contains_key(&format!("{FOLDER}/{name}/{file}")));
+        (!files_exist && !crate::secrets::provided::is_issued(folder.compiled, name.as_str())).then(|| {
             format!(
                 "{} lacks the certificate `{name}`: a reader puts {} into generated/{cluster}/{FOLDER}/{name}, runs `cargo xtask secrets {cluster}`, and commits the folder",
                 folder.display_path(),
@@ -156,8 +160,8 @@ fn not_provided(folder: &Folder<'_>, files: &Items) -> BTreeSet<String> {
     problems.collect()
 }
 
-fn certificates(
-    folder: &Folder<'_>,
+fn certificate_problems(
+    folder: &SealedFolder<'_>,
     shared: &SharedFiles<'_>,
     files: &Items,
     labels: &Labels<'_>,

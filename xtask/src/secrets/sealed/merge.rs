@@ -5,42 +5,45 @@ use std::collections::BTreeSet;
 
 use lurus_spec::file_tree::digest;
 
-use super::super::migrations::separate;
+use super::super::migrations::split_local_store;
 use super::super::scope::Scope;
-use super::folder::{Folder, Items, KEY, PUBLIC};
+use super::folder::{CLUSTER_KEY_NAME, Items, PUBLIC_KEY_FILE, SealedFolder};
 use super::history::History;
 use super::index::Index;
-use super::item::{group, inherit, is_secret, listed, value};
-use super::key::{ClusterKey, Decrypted, Keyring, published};
+use super::item::{display_name, format_names, is_secret, merge_previous_values, value};
+use super::key::{ClusterKey, Decrypted, Keyring, read_public_key};
 use super::readers::Reader;
-use super::winner::{Conflicts, Difference, Sealed, Winner, stays_removed};
+use super::winner::{ConflictPolicy, Difference, SealedState, Winner, stays_removed};
 use super::working_copy;
 use crate::repo::sync::Lock;
 use crate::system::outcome::{Failure, refuse};
-use crate::system::remote::each;
+use crate::system::remote::parallel_map;
 use crate::system::terminal::{WARNING, eprint};
 
 pub(super) fn merge(
-    folder: &Folder<'_>,
+    folder: &SealedFolder<'_>,
     lock: &Lock,
     keyring: &mut Keyring,
-    conflicts: Conflicts,
+    conflicts: ConflictPolicy,
 ) -> Result<(), Failure> {
-    let (compiled, root) = (folder.compiled, folder.working());
+    let (compiled, root) = (folder.compiled, folder.working_dir());
     let history = History::read(folder)?;
-    history.ensure_settled()?;
-    let recipient = published(folder)?;
-    if compiled.known_as() != compiled.name.as_str() && !Scope::Deployed.store(&root).exists() {
-        lock.move_user_files(compiled.known_as(), compiled.name.as_str())?;
+    history.ensure_no_conflicts()?;
+    let recipient = read_public_key(folder)?;
+    if compiled.deployed_name() != compiled.name.as_str()
+        && !Scope::Deployed.store_path(&root).exists()
+    {
+        lock.move_user_files(compiled.deployed_name(), compiled.name.as_str())?;
     }
     let (mut index, files, ours) = (
         Index::read(folder)?,
         folder.read()?,
         working_copy::read(folder)?,
     );
-    let key_files = folder.text(&format!("{KEY}.age"))? + &folder.text(PUBLIC)?;
+    let key_files =
+        folder.text(&format!("{CLUSTER_KEY_NAME}.age"))? + &folder.text(PUBLIC_KEY_FILE)?;
     let key_files = digest(key_files.as_bytes());
-    let reads_all = index.recipient != recipient || conflicts == Conflicts::Theirs;
+    let reads_all = index.recipient != recipient || conflicts == ConflictPolicy::Theirs;
     let unread = files.iter().filter(|(name, sealed)| {
         reads_all || !index.has_file(name, sealed) || !ours.contains_key(*name)
     });
@@ -53,32 +56,34 @@ pub(super) fn merge(
     }
 
     match conflicts {
-        Conflicts::Theirs => index.lineages.clear(),
-        Conflicts::Ours | Conflicts::Refused => ensure_no_readmission(folder, &history, &index)?,
+        ConflictPolicy::Theirs => index.lineages.clear(),
+        ConflictPolicy::Ours | ConflictPolicy::Refused => {
+            ensure_no_readmission(folder, &history, &index)?
+        }
     }
 
-    let mut outcome = Outcome::default();
+    let mut outcome = MergeOutcome::default();
     for (name, content) in theirs.iter().filter(|(name, _)| !ours.contains_key(*name)) {
         // A lost line must not become a new password.
         outcome
             .restored
-            .extend(index.has(name, content).then_some(name));
+            .extend(index.has_content(name, content).then_some(name));
         outcome.incoming.insert(name.clone(), content.clone());
     }
     for (name, own) in &ours {
-        let (content, lineage) = (theirs.get(name), &history.all(name));
+        let (content, lineage) = (theirs.get(name), &history.merged_lineage(name));
         let sealed = match content {
             None if files.contains_key(name) => continue,
-            None => Sealed::Absent,
+            None => SealedState::Absent,
             Some(content) if content == own => continue,
-            Some(content) if index.has(name, content) => Sealed::Unchanged,
-            Some(content) => Sealed::Changed {
+            Some(content) if index.has_content(name, content) => SealedState::Unchanged,
+            Some(content) => SealedState::Changed {
                 lineage,
                 has_same_value: is_secret(name) && value(name, own) == value(name, content),
             },
         };
         let difference = Difference {
-            is_edited: !index.has(name, own),
+            is_edited: !index.has_content(name, own),
             lineage: &index.lineage(name),
             sealed,
         };
@@ -87,17 +92,16 @@ pub(super) fn merge(
                 drop(outcome.incoming.insert(name.clone(), content.clone()))
             }
             (Winner::Theirs, None) => drop(outcome.removed.insert(name.clone())),
-            (Winner::Ours, Some(content)) => drop(
-                outcome
-                    .local
-                    .insert(name.clone(), inherit(compiled, name, own, content)),
-            ),
+            (Winner::Ours, Some(content)) => drop(outcome.local.insert(
+                name.clone(),
+                merge_previous_values(compiled, name, own, content),
+            )),
             (Winner::Ours, None) => {}
-            (Winner::BothChanged, _) => outcome.both.push(name),
+            (Winner::BothChanged, _) => outcome.both_changed.push(name),
             (Winner::Reverted, _) => outcome.reverted.push(name),
         }
     }
-    outcome.ensure_decided(folder)?;
+    outcome.ensure_resolved(folder)?;
     outcome.write(folder, &ours)?;
 
     // An item may read back differently, if it names a target that this description lacks. That is no edit.
@@ -105,7 +109,7 @@ pub(super) fn merge(
     index.items.retain(|name, _| files.contains_key(name));
     index
         .lineages
-        .retain(|name, _| files.contains_key(name) || name == KEY);
+        .retain(|name, _| files.contains_key(name) || name == CLUSTER_KEY_NAME);
     for (name, content) in &theirs {
         let written = now
             .get(name)
@@ -115,9 +119,12 @@ pub(super) fn merge(
             index.lineages.remove(name);
         }
     }
-    for name in files.keys().map(String::as_str).chain([KEY]) {
+    for name in files.keys().map(String::as_str).chain([CLUSTER_KEY_NAME]) {
         // COMPAT(0.3.0): its next version of a file would not name its predecessor.
-        if let Some(label) = history.current(name).filter(|label| !label.is_implied()) {
+        if let Some(label) = history
+            .current_label(name)
+            .filter(|label| !label.is_implied())
+        {
             index
                 .lineages
                 .entry(name.to_owned())
@@ -131,20 +138,21 @@ pub(super) fn merge(
 
 /// The items that differ, by what becomes of them in the working copy.
 #[derive(Default)]
-struct Outcome<'n> {
+struct MergeOutcome<'n> {
     incoming: Items,
     local: Items,
     removed: BTreeSet<String>,
     /// They were deleted from the working copy only.
     restored: Vec<&'n String>,
-    both: Vec<&'n String>,
+    both_changed: Vec<&'n String>,
     reverted: Vec<&'n String>,
 }
 
-impl Outcome<'_> {
-    fn ensure_decided(&self, folder: &Folder<'_>) -> Result<(), Failure> {
+impl MergeOutcome<'_> {
+    fn ensure_resolved(&self, folder: &SealedFolder<'_>) -> Result<(), Failure> {
         let (shown, seal) = (folder.display_path(), folder.command("seal"));
-        let [both, back] = [&self.both, &self.reverted].map(|names| listed(names.iter().copied()));
+        let [both, back] =
+            [&self.both_changed, &self.reverted].map(|names| format_names(names.iter().copied()));
         let mut why = String::new();
         if !both.is_empty() {
             why += &format!("both this clone and {shown} have changed {both}\n");
@@ -162,13 +170,17 @@ impl Outcome<'_> {
         }
     }
 
-    fn write(&self, folder: &Folder<'_>, ours: &Items) -> Result<(), Failure> {
+    fn write(&self, folder: &SealedFolder<'_>, ours: &Items) -> Result<(), Failure> {
         let (mut written, mut removed) = (self.local.clone(), self.removed.clone());
         written.retain(|name, content| ours[name] != *content);
         written.extend(self.incoming.clone());
         // Certificates that stay need the rest of their folder, such as the next CA.
-        removed.retain(|name| self.local.keys().all(|kept| group(kept) != group(name)));
-        separate(folder.compiled, &folder.working())?;
+        removed.retain(|name| {
+            self.local
+                .keys()
+                .all(|kept| display_name(kept) != display_name(name))
+        });
+        split_local_store(folder.compiled, &folder.working_dir())?;
         let backup = working_copy::write(folder, ours, &written, &removed)?;
         if folder.workspace.is_scratch() {
             return Ok(());
@@ -178,7 +190,7 @@ impl Outcome<'_> {
         for (verb, names, why) in [
             (
                 "updated",
-                listed(replaced),
+                format_names(replaced),
                 format!(", from {display_path}"),
             ),
             (
@@ -188,7 +200,7 @@ impl Outcome<'_> {
             ),
             (
                 "restored",
-                listed(self.restored.iter().copied()),
+                format_names(self.restored.iter().copied()),
                 format!("; to delete a secret, `git rm` its files in {display_path}"),
             ),
         ] {
@@ -208,11 +220,15 @@ impl Outcome<'_> {
 
 /// Refuses a cluster key from before a removal that this clone has seen: new values would be sealed for the removed reader.
 pub(super) fn ensure_no_readmission(
-    folder: &Folder<'_>,
+    folder: &SealedFolder<'_>,
     history: &History<'_>,
     index: &Index,
 ) -> Result<(), Failure> {
-    let (listed, lineage, seen) = (folder.readers()?, history.all(KEY), index.lineage(KEY));
+    let (listed, lineage, seen) = (
+        folder.readers()?,
+        history.merged_lineage(CLUSTER_KEY_NAME),
+        index.lineage(CLUSTER_KEY_NAME),
+    );
     let back = listed
         .iter()
         .filter(|one| stays_removed(one, &seen, &[(&lineage, &listed)]));
@@ -227,9 +243,16 @@ pub(super) fn ensure_no_readmission(
     refuse(Vec::from_iter(BTreeSet::from_iter(problems)))
 }
 
-fn decrypt(folder: &Folder<'_>, key: &ClusterKey, names: &[&String]) -> Result<Items, Failure> {
+fn decrypt(
+    folder: &SealedFolder<'_>,
+    key: &ClusterKey,
+    names: &[&String],
+) -> Result<Items, Failure> {
     let (mut items, mut problems) = (Items::new(), Vec::new());
-    for (name, opened) in names.iter().zip(each(names, |name| key.open(folder, name))) {
+    for (name, opened) in names
+        .iter()
+        .zip(parallel_map(names, |name| key.open(folder, name)))
+    {
         match opened? {
             Decrypted::Current(content) => drop(items.insert((*name).clone(), content)),
             Decrypted::Previous(_) => problems.push(format!(

@@ -36,7 +36,7 @@ pub(super) fn is_name(name: &str) -> bool {
 }
 
 /// The public key at the start of a line, and the name after it.
-pub(super) fn split(line: &str) -> Result<(String, String), &'static str> {
+pub(super) fn split_key_and_name(line: &str) -> Result<(String, String), &'static str> {
     if is_private(line) {
         return Err(
             "this is a private key: use its public half, from the .pub file or `age-keygen -y FILE`; if it was pushed, replace the key",
@@ -63,7 +63,7 @@ pub(super) fn split(line: &str) -> Result<(String, String), &'static str> {
 pub(super) fn parse(text: &str) -> Result<Readers, Vec<String>> {
     let (mut readers, mut problems) = (Readers::new(), Vec::new());
     for (number, line) in text_file::lines(text) {
-        let problem = match split(line) {
+        let problem = match split_key_and_name(line) {
             Err(why) => why.to_owned(),
             Ok((_, name)) if name.is_empty() => "write its owner's name after the key".to_owned(),
             // Removing one of two names would leave its owner a reader.
@@ -84,32 +84,32 @@ pub(super) fn parse(text: &str) -> Result<Readers, Vec<String>> {
 }
 
 /// The text without the keys of this name.
-pub(super) fn without(text: &str, name: &str) -> String {
-    let is_other = |line: &&str| !split(line).is_ok_and(|(_, own)| own == name);
+pub(super) fn without_reader(text: &str, name: &str) -> String {
+    let is_other = |line: &&str| !split_key_and_name(line).is_ok_and(|(_, own)| own == name);
     text.split_inclusive('\n').filter(is_other).collect()
 }
 
 /// `ann, ci`
-pub(super) fn names<'r>(readers: impl IntoIterator<Item = &'r Reader>) -> String {
+pub(super) fn format_names<'r>(readers: impl IntoIterator<Item = &'r Reader>) -> String {
     let names: BTreeSet<&str> = readers.into_iter().map(|one| one.name.as_str()).collect();
     Vec::from_iter(names).join(", ")
 }
 
 /// A line for each reader that comes or goes.
-pub(super) fn changes(before: &Readers, after: &Readers) -> String {
+pub(super) fn describe_changes(before: &Readers, after: &Readers) -> String {
     let added = after.difference(before).map(|one| format!("  + {one}\n"));
     let removed = before.difference(after).map(|one| format!("  - {one}\n"));
     added.chain(removed).collect()
 }
 
 /// The lines of both sides of a merge conflict, each reader once.
-pub(super) fn both_sides(text: &str) -> Vec<&str> {
+pub(super) fn merge_conflict_sides(text: &str) -> Vec<&str> {
     let (mut lines, mut is_base) = (Vec::new(), false);
     for line in text.lines() {
         match line.get(..7) {
             Some("|||||||") => is_base = true,
             Some("<<<<<<<" | "=======" | ">>>>>>>") => is_base = false,
-            _ if is_base || (split(line).is_ok() && lines.contains(&line)) => {}
+            _ if is_base || (split_key_and_name(line).is_ok() && lines.contains(&line)) => {}
             _ => lines.push(line),
         }
     }
@@ -123,9 +123,9 @@ mod tests {
     #[test]
     fn a_file_from_windows_is_read_and_keeps_its_comments() {
         let text = "\u{FEFF}age1x ci\r\n\r\n # ops\r\nssh-ed25519\tAAAAx  On Call \r\nage1y ci";
-        assert_eq!(names(&parse(text).unwrap()), "On Call, ci");
+        assert_eq!(format_names(&parse(text).unwrap()), "On Call, ci");
         assert_eq!(
-            without(text, "ci"),
+            without_reader(text, "ci"),
             "\r\n # ops\r\nssh-ed25519\tAAAAx  On Call \r\n"
         );
     }

@@ -2,12 +2,12 @@
 
 use lurus_spec::Compiled;
 
-use super::super::declared::declared;
+use super::super::declared::declared_secrets;
 use super::super::scope::Scope;
 use super::super::tls;
-use super::folder::{Drafts, Folder};
+use super::folder::{Drafts, SealedFolder};
 use super::history::History;
-use super::key::{Decrypted, Keyring, published};
+use super::key::{Decrypted, Keyring, read_public_key};
 use super::label::Label;
 use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
@@ -16,8 +16,8 @@ use crate::system::terminal::{SUCCESS, WARNING, print};
 
 /// Seals again what the description needs and an earlier commit had.
 pub(crate) fn recover(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
-    let folder = &Folder::of(workspace, compiled);
-    let mut secrets = declared(compiled, Scope::Deployed);
+    let folder = &SealedFolder::of(workspace, compiled);
+    let mut secrets = declared_secrets(compiled, Scope::Deployed);
     secrets.retain(|_, secret| secret.given.is_none());
     // A CA's key comes from the same commit as its certificate.
     let authorities = tls::sealed_files(workspace, compiled)
@@ -34,7 +34,7 @@ pub(crate) fn recover(workspace: &Workspace, compiled: &Compiled) -> Result<(), 
     }
     let _lock = Lock::exclusive(&workspace.generated)?;
     let (history, mut keyring) = (History::read(folder)?, Keyring::default());
-    history.ensure_settled()?;
+    history.ensure_no_conflicts()?;
     let refusal = |why: String| {
         Failure::Machine(format!(
             "nothing was generated, because {why}\nif no data depends on an earlier value, run `cargo xtask secrets {} --allow-danger`",
@@ -66,7 +66,10 @@ pub(crate) fn recover(workspace: &Workspace, compiled: &Compiled) -> Result<(), 
             })?;
             drafts.insert(
                 name.clone(),
-                (content.to_vec(), Label::replacing(history.all(name))),
+                (
+                    content.to_vec(),
+                    Label::for_new_version(history.merged_lineage(name)),
+                ),
             );
             said += &format!(
                 "{SUCCESS}restored:{SUCCESS:#} {name} from commit {commit}, because data may depend on it\n"
@@ -81,7 +84,7 @@ pub(crate) fn recover(workspace: &Workspace, compiled: &Compiled) -> Result<(), 
     if drafts.is_empty() {
         return Ok(());
     }
-    folder.write(&published(folder)?, &drafts)?;
+    folder.write(&read_public_key(folder)?, &drafts)?;
     print(&format!(
         "{said}  to generate a new one instead, delete its file in {}, and add `--allow-danger`\n",
         folder.display_path()

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::folder::{Drafts, Folder, KEY, READERS};
+use super::folder::{CLUSTER_KEY_NAME, Drafts, READERS_FILE, SealedFolder};
 use super::history::History;
-use super::item::{group, inherit, is_item};
+use super::item::{display_name, is_item, merge_previous_values};
 use super::key::{ClusterKey, Decrypted, Keyring};
 use super::label::{Label, id};
 use super::readers::{self, Reader};
@@ -13,14 +13,14 @@ use crate::system::outcome::Failure;
 use crate::system::terminal::SUCCESS;
 
 /// A key with the private keys and the readers of every side, and the text of `readers` without those whom one side has removed.
-pub(super) fn key(
-    folder: &Folder<'_>,
+pub(super) fn resolve_key(
+    folder: &SealedFolder<'_>,
     history: &History<'_>,
     keyring: &mut Keyring,
 ) -> Result<(ClusterKey, String), Failure> {
     let mut sides = Vec::new();
-    for version in history.newest(KEY) {
-        let file = history.file(version.revision.as_deref(), KEY)?;
+    for version in history.newest(CLUSTER_KEY_NAME) {
+        let file = history.file(version.revision.as_deref(), CLUSTER_KEY_NAME)?;
         sides.push((
             &version.label.lineage,
             keyring.unlock(folder, &file.unwrap_or_default())?,
@@ -30,10 +30,10 @@ pub(super) fn key(
         .iter()
         .map(|(lineage, key)| (*lineage, &key.readers))
         .collect();
-    let known = history.all(KEY);
+    let known = history.merged_lineage(CLUSTER_KEY_NAME);
     let mut text = String::new();
-    for line in readers::both_sides(&folder.text(READERS)?) {
-        if !readers::split(line)
+    for line in readers::merge_conflict_sides(&folder.text(READERS_FILE)?) {
+        if !readers::split_key_and_name(line)
             .is_ok_and(|(key, name)| stays_removed(&Reader { name, key }, &known, &lists))
         {
             text += &format!("{line}\n");
@@ -42,16 +42,16 @@ pub(super) fn key(
     let key = sides
         .into_iter()
         .map(|(_, key)| key)
-        .reduce(ClusterKey::joined);
+        .reduce(ClusterKey::merged_with);
     Ok((
-        key.ok_or_else(|| Failure::Machine(folder.damaged(KEY)))?,
+        key.ok_or_else(|| Failure::Machine(folder.damaged_message(CLUSTER_KEY_NAME)))?,
         text,
     ))
 }
 
 /// The items that get another version.
 #[derive(Default)]
-pub(super) struct Resolved {
+pub(super) struct ResolvedItems {
     pub(super) drafts: Drafts,
     /// Those of them that were sealed for a former key.
     pub(super) exposed: BTreeSet<String>,
@@ -60,41 +60,45 @@ pub(super) struct Resolved {
 }
 
 /// `takes` are the user's choices, each `NAME` or `NAME@COMMIT`. Fails with the commands to choose from if one is missing.
-pub(super) fn items(
-    folder: &Folder<'_>,
+pub(super) fn resolve_items(
+    folder: &SealedFolder<'_>,
     history: &History<'_>,
     key: &ClusterKey,
     takes: &[String],
-) -> Result<Resolved, Failure> {
-    let chosen = chosen(history, takes)?;
+) -> Result<ResolvedItems, Failure> {
+    let chosen = chosen_revisions(history, takes)?;
     let names = history
-        .disputed()
-        .filter(|name| *name != KEY)
+        .conflicting_items()
+        .filter(|name| *name != CLUSTER_KEY_NAME)
         .chain(chosen.keys().copied());
-    let (mut resolved, mut choices) = (Resolved::default(), BTreeSet::new());
+    let (mut resolved, mut choices) = (ResolvedItems::default(), BTreeSet::new());
     for name in BTreeSet::from_iter(names) {
-        let (newest, what) = (history.newest(name), group(name));
-        let mut rivals = Vec::new();
+        let (newest, what) = (history.newest(name), display_name(name));
+        let mut competing_versions = Vec::new();
         for version in &newest {
             let file = history.file(version.revision.as_deref(), name)?;
             // A label may have been committed without its file.
             let file = file.filter(|file| id(file) == version.label.file);
-            rivals.push(key.open_file(folder, name, &file.unwrap_or_default())?);
+            competing_versions.push(key.open_file(folder, name, &file.unwrap_or_default())?);
         }
-        let is_clear = rivals
+        let is_clear = competing_versions
             .iter()
-            .all(|one| one.content().is_some() && one.content() == rivals[0].content());
+            .all(|one| one.content().is_some() && one.content() == competing_versions[0].content());
         let (revision, label, verb) = match chosen.get(name) {
-            Some(revision) => (*revision, Label::replacing(history.all(name)), "taken"),
+            Some(revision) => (
+                *revision,
+                Label::for_new_version(history.merged_lineage(name)),
+                "taken",
+            ),
             None if is_clear => {
                 let label = Label {
-                    lineage: history.all(name),
+                    lineage: history.merged_lineage(name),
                     ..newest[0].label.clone()
                 };
                 (newest[0].revision.as_deref(), label, "restored")
             }
             None => {
-                for (version, opened) in newest.iter().zip(&rivals) {
+                for (version, opened) in newest.iter().zip(&competing_versions) {
                     let revision = version.revision.as_deref();
                     choices.insert(match (opened.content(), revision) {
                         (None, _) => format!("\n  --take {what}@COMMIT  (any commit; this version cannot be opened: {})", history.origin(revision)?),
@@ -117,17 +121,17 @@ pub(super) fn items(
         if matches!(opened, Decrypted::Previous(_)) {
             resolved.exposed.insert(name.to_owned());
         }
-        let losers = rivals.iter().filter_map(Decrypted::content);
+        let losers = competing_versions.iter().filter_map(Decrypted::content);
         let content = losers.fold(content.to_vec(), |own, loser| {
-            inherit(folder.compiled, name, &own, loser)
+            merge_previous_values(folder.compiled, name, &own, loser)
         });
         resolved.drafts.insert(name.to_owned(), (content, label));
-        let way_back = match chosen.contains_key(name) {
+        let undo_hint = match chosen.contains_key(name) {
             true => String::new(),
             false => format!(", its newest value; for an older one, add `--take {what}@COMMIT`"),
         };
         resolved.notes.insert(format!(
-            "{SUCCESS}{verb}:{SUCCESS:#} {what} ({}){way_back}\n",
+            "{SUCCESS}{verb}:{SUCCESS:#} {what} ({}){undo_hint}\n",
             history.origin(revision)?
         ));
     }
@@ -142,7 +146,7 @@ pub(super) fn items(
 }
 
 /// The revision that the user has chosen, by item. A folder stands for its disputed files.
-fn chosen<'t>(
+fn chosen_revisions<'t>(
     history: &'t History<'_>,
     takes: &'t [String],
 ) -> Result<BTreeMap<&'t str, Option<&'t str>>, Failure> {
@@ -151,8 +155,8 @@ fn chosen<'t>(
         let parts = take.split_once('@');
         let (what, revision) = parts.map_or((take.as_str(), None), |(what, at)| (what, Some(at)));
         let mut names: Vec<&str> = history
-            .disputed()
-            .filter(|name| *name != KEY && group(name) == what)
+            .conflicting_items()
+            .filter(|name| *name != CLUSTER_KEY_NAME && display_name(name) == what)
             .collect();
         names.extend(is_item(what).then_some(what));
         if names.is_empty()

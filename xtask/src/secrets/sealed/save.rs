@@ -6,7 +6,7 @@ use lurus_spec::Compiled;
 
 use super::super::file::read;
 use super::super::tls;
-use super::folder::{Drafts, Folder, Items};
+use super::folder::{Drafts, Items, SealedFolder};
 use super::history::History;
 use super::index::Index;
 use super::item::is_secret;
@@ -17,11 +17,11 @@ use crate::repo::sync::Lock;
 use crate::repo::workspace::Workspace;
 use crate::safety::{Refusal, Risk};
 use crate::system::outcome::Failure;
-use crate::system::terminal::{WARNING, count, eprint};
+use crate::system::terminal::{WARNING, eprint, pluralize};
 
 /// Seals what has changed in the working copy since it was merged.
 pub(crate) fn save(workspace: &Workspace, compiled: &Compiled, _: &Lock) -> Result<(), Failure> {
-    let folder = Folder::of(workspace, compiled);
+    let folder = SealedFolder::of(workspace, compiled);
     if !folder.exists() || workspace.is_scratch() {
         return Ok(());
     }
@@ -30,7 +30,7 @@ pub(crate) fn save(workspace: &Workspace, compiled: &Compiled, _: &Lock) -> Resu
     // The end of a rotation deletes files; no command deletes a value.
     let removed: Vec<String> = removed.filter(|name| !is_secret(name)).cloned().collect();
     // The same value encrypts to another file each time, which would be noise in the diff.
-    items.retain(|name, content| !index.has(name, content));
+    items.retain(|name, content| !index.has_content(name, content));
     let drafts = drafts(&folder, &index, items)?;
     for (name, (sealed, label)) in folder.write(&index.recipient, &drafts)? {
         index.record(&name, sealed.as_bytes(), &drafts[&name].0);
@@ -46,7 +46,7 @@ pub(crate) fn save(workspace: &Workspace, compiled: &Compiled, _: &Lock) -> Resu
 }
 
 /// Each new version replaces what this clone has seen of its item.
-fn drafts(folder: &Folder<'_>, index: &Index, items: Items) -> Result<Drafts, Failure> {
+fn drafts(folder: &SealedFolder<'_>, index: &Index, items: Items) -> Result<Drafts, Failure> {
     let mut drafts = Drafts::new();
     if items.is_empty() {
         return Ok(drafts);
@@ -59,27 +59,27 @@ fn drafts(folder: &Folder<'_>, index: &Index, items: Items) -> Result<Drafts, Fa
             .file(None, &name)?
             .is_none_or(|file| index.has_file(&name, &file))
         {
-            lineage.extend(history.all(&name));
+            lineage.extend(history.merged_lineage(&name));
         }
-        drafts.insert(name, (content, Label::replacing(lineage)));
+        drafts.insert(name, (content, Label::for_new_version(lineage)));
     }
     Ok(drafts)
 }
 
 /// Notes the CA and the names of each member's certificate, on the targets where one of them is new.
-fn label_certificates(folder: &Folder<'_>) -> Result<(), Failure> {
+fn label_certificates(folder: &SealedFolder<'_>) -> Result<(), Failure> {
     for files in tls::sealed_files(folder.workspace, folder.compiled) {
         let mut labels = Vec::new();
         for name in files.members.keys().chain([&files.ca]) {
             labels.extend(folder.label(name)?.map(|label| (name, label)));
         }
-        let ca = read(&folder.working().join(&files.ca))?.unwrap_or_default();
+        let ca = read(&folder.working_dir().join(&files.ca))?.unwrap_or_default();
         let ca = id(ca.as_bytes());
         labels.retain(|(_, label)| label.ca != ca);
         if labels.is_empty() {
             continue;
         }
-        let mut issued = files.issued()?;
+        let mut issued = files.issued_names()?;
         issued.insert(files.ca.clone(), BTreeSet::new());
         for (name, label) in labels {
             if let Some(names) = issued.remove(name) {
@@ -98,13 +98,13 @@ fn label_certificates(folder: &Folder<'_>) -> Result<(), Failure> {
 }
 
 /// Seals the first value of a secret, which needs no key. Returns `false` if the cluster is not sealed, or the secret has a value.
-pub(crate) fn save_first(
+pub(crate) fn save_first_value(
     workspace: &Workspace,
     compiled: &Compiled,
     name: &str,
     value: &str,
 ) -> Result<bool, Failure> {
-    let folder = Folder::of(workspace, compiled);
+    let folder = SealedFolder::of(workspace, compiled);
     if !folder.exists()
         || folder.file(name).exists()
         || working_copy::read(&folder)?.contains_key(name)
@@ -112,7 +112,7 @@ pub(crate) fn save_first(
         return Ok(false);
     }
     let history = History::read(&folder)?;
-    history.ensure_settled()?;
+    history.ensure_no_conflicts()?;
     ensure_no_readmission(&folder, &history, &Index::read(&folder)?)?;
     if let Some(commit) = history.last_commit(name)? {
         eprint(&format!(
@@ -123,23 +123,28 @@ pub(crate) fn save_first(
     let content = format!("{name}={value}\n").into_bytes();
     let item = (
         name.to_owned(),
-        (content, Label::replacing(history.all(name))),
+        (
+            content,
+            Label::for_new_version(history.merged_lineage(name)),
+        ),
     );
-    folder.write(&key::published(&folder)?, &[item].into())?;
+    folder.write(&key::read_public_key(&folder)?, &[item].into())?;
     Ok(true)
 }
 
 /// What only this clone has: nobody else could operate a cluster that runs with those secrets.
-pub(crate) fn unshared(
+pub(crate) fn unshared_items(
     workspace: &Workspace,
     compiled: &Compiled,
 ) -> Result<Option<Refusal>, Failure> {
-    let folder = Folder::of(workspace, compiled);
+    let folder = SealedFolder::of(workspace, compiled);
     if !folder.exists() {
         return Ok(None);
     }
     let (index, items) = (Index::read(&folder)?, working_copy::read(&folder)?);
-    let mut edited = items.iter().filter(|(name, now)| !index.has(name, now));
+    let mut edited = items
+        .iter()
+        .filter(|(name, now)| !index.has_content(name, now));
     let (cluster, display_path) = (&compiled.name, folder.display_path());
     if let Some((name, _)) = edited.next() {
         return Ok(Some(Refusal::new(
@@ -148,7 +153,7 @@ pub(crate) fn unshared(
             format!("run `cargo xtask secrets seal {cluster}`, and commit {display_path}"),
         )));
     }
-    Ok((folder.uncommitted()? > 0).then(|| {
+    Ok((folder.uncommitted_count()? > 0).then(|| {
         Refusal::new(
             Risk::Uncommitted,
             format!("{display_path} has changes that are not committed"),
@@ -158,15 +163,15 @@ pub(crate) fn unshared(
 }
 
 /// Says so if sealed files wait for a commit.
-pub(crate) fn remind(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
-    let folder = Folder::of(workspace, compiled);
+pub(crate) fn remind_to_commit(workspace: &Workspace, compiled: &Compiled) -> Result<(), Failure> {
+    let folder = SealedFolder::of(workspace, compiled);
     if folder.exists()
-        && let files @ 1.. = folder.uncommitted()?
+        && let files @ 1.. = folder.uncommitted_count()?
     {
         eprint(&format!(
             "{WARNING}commit and push{WARNING:#} {}: until then, only this clone has the changes to {}\n",
             folder.display_path(),
-            count(files, "file")
+            pluralize(files, "file")
         ));
     }
     Ok(())

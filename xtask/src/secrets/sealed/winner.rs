@@ -3,11 +3,11 @@
 //! A version wins over those in its lineage, and over no other. Dates, the order of commits and the side of a merge do not count.
 //! Where that leaves two, a person chooses.
 
-use super::label::{Lineage, removal};
+use super::label::{Lineage, removal_entry};
 use super::readers::{Reader, Readers};
 
 /// The versions that no other one replaces; of equal ones, the first.
-pub(super) fn newest<T>(versions: &[T], lineage: impl Fn(&T) -> &Lineage) -> Vec<&T> {
+pub(super) fn newest_versions<T>(versions: &[T], lineage: impl Fn(&T) -> &Lineage) -> Vec<&T> {
     let mut newest: Vec<&T> = Vec::new();
     for one in versions {
         if !newest
@@ -27,7 +27,7 @@ pub(super) fn stays_removed(
     known: &Lineage,
     versions: &[(&Lineage, &Readers)],
 ) -> bool {
-    let end = removal("", &reader.key);
+    let end = removal_entry("", &reader.key);
     known
         .iter()
         .filter(|entry| entry.ends_with(&end))
@@ -40,7 +40,7 @@ pub(super) fn stays_removed(
 
 /// What the user has chosen for items on which the working copy and the sealed files disagree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Conflicts {
+pub(crate) enum ConflictPolicy {
     Refused,
     /// The clone's version stays.
     Ours,
@@ -53,10 +53,10 @@ pub(super) struct Difference<'a> {
     pub(super) is_edited: bool,
     /// The lineage at that time.
     pub(super) lineage: &'a Lineage,
-    pub(super) sealed: Sealed<'a>,
+    pub(super) sealed: SealedState<'a>,
 }
 
-pub(super) enum Sealed<'a> {
+pub(super) enum SealedState<'a> {
     Absent,
     /// At most, it was sealed again.
     Unchanged,
@@ -78,23 +78,23 @@ pub(super) enum Winner {
 }
 
 impl Difference<'_> {
-    pub(super) fn winner(&self, conflicts: Conflicts) -> Winner {
+    pub(super) fn winner(&self, conflicts: ConflictPolicy) -> Winner {
         let winner = match self.sealed {
-            Sealed::Absent if self.is_edited => Winner::Ours,
-            Sealed::Unchanged => Winner::Ours,
-            Sealed::Changed { lineage, .. } if !lineage.is_superset(self.lineage) => {
+            SealedState::Absent if self.is_edited => Winner::Ours,
+            SealedState::Unchanged => Winner::Ours,
+            SealedState::Changed { lineage, .. } if !lineage.is_superset(self.lineage) => {
                 Winner::Reverted
             }
-            Sealed::Changed {
+            SealedState::Changed {
                 has_same_value: false,
                 ..
             } if self.is_edited => Winner::BothChanged,
-            Sealed::Absent | Sealed::Changed { .. } => Winner::Theirs,
+            SealedState::Absent | SealedState::Changed { .. } => Winner::Theirs,
         };
         match (conflicts, winner) {
-            (Conflicts::Theirs, _) => Winner::Theirs,
-            (Conflicts::Ours, Winner::BothChanged | Winner::Reverted) => Winner::Ours,
-            (Conflicts::Ours | Conflicts::Refused, winner) => winner,
+            (ConflictPolicy::Theirs, _) => Winner::Theirs,
+            (ConflictPolicy::Ours, Winner::BothChanged | Winner::Reverted) => Winner::Ours,
+            (ConflictPolicy::Ours | ConflictPolicy::Refused, winner) => winner,
         }
     }
 }

@@ -8,20 +8,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use fs_err as fs;
 
 use super::super::backup::Backup;
-use super::super::declared::by_rollout;
-use super::super::distribute::{copy, others};
+use super::super::declared::deployed_by_rollout;
+use super::super::distribute::{drifted_copies, write_copies};
 use super::super::file::{
     self, files_below, remove_with_folders, write_private, write_private_bytes,
 };
 use super::super::provided::{self, FOLDER};
 use super::super::scope::{Scope, target_of};
 use super::super::{previous_values, store, tls};
-use super::folder::{Folder, Items, create_folder};
-use super::item::{self, DEPLOYED, is_item, is_secret};
+use super::folder::{Items, SealedFolder, create_folder};
+use super::item::{self, DEPLOYED_PREFIX, is_item, is_secret};
 use crate::system::outcome::Failure;
 
-fn store_text(folder: &Folder<'_>) -> Result<String, Failure> {
-    let path = Scope::Deployed.store(&folder.working());
+fn store_text(folder: &SealedFolder<'_>) -> Result<String, Failure> {
+    let path = Scope::Deployed.store_path(&folder.working_dir());
     let text = file::read(&path)?;
     let text = text.unwrap_or_else(|| store::header(&folder.compiled.name, Scope::Deployed));
     match &store::parse(&text).1[..] {
@@ -34,24 +34,24 @@ fn store_text(folder: &Folder<'_>) -> Result<String, Failure> {
     }
 }
 
-pub(super) fn read(folder: &Folder<'_>) -> Result<Items, Failure> {
-    let (root, text) = (folder.working(), store_text(folder)?);
-    let by_rollout = by_rollout(folder.compiled);
-    let text = previous_values::noted(folder.compiled, &root, text, |name| {
+pub(super) fn read(folder: &SealedFolder<'_>) -> Result<Items, Failure> {
+    let (root, text) = (folder.working_dir(), store_text(folder)?);
+    let by_rollout = deployed_by_rollout(folder.compiled);
+    let text = previous_values::with_previous_values(folder.compiled, &root, text, |name| {
         by_rollout.contains(name)
     })?;
     let values = store::values(store::parse(&text).0);
-    let copies = others(folder.compiled, Scope::Deployed, &root, &values)?;
+    let copies = drifted_copies(folder.compiled, Scope::Deployed, &root, &values)?;
     let mut items = Items::new();
     for (name, value) in &values {
         let mut lines = format!("{name}={value}\n{}", store::comments_of(&text, name));
         let deployed = copies
             .iter()
-            .filter_map(|(inside, others)| Some((target_of(inside), others.get(name)?)));
+            .filter_map(|(copy_dir, others)| Some((target_of(copy_dir), others.get(name)?)));
         // A rollout must not change an item, because a pipeline could not commit that.
         let deployed = deployed.filter(|_| !by_rollout.contains(name));
         for (target, value) in BTreeMap::from_iter(deployed) {
-            lines += &format!("{DEPLOYED}{target}: {value}\n");
+            lines += &format!("{DEPLOYED_PREFIX}{target}: {value}\n");
         }
         items.insert(name.clone(), lines.into_bytes());
     }
@@ -66,12 +66,12 @@ pub(super) fn read(folder: &Folder<'_>) -> Result<Items, Failure> {
 
 /// Writes and removes items, and updates the copies of all targets. `before` is what [`read`] returned.
 pub(super) fn write(
-    folder: &Folder<'_>,
+    folder: &SealedFolder<'_>,
     before: &Items,
     taken: &Items,
     removed: &BTreeSet<String>,
 ) -> Result<Backup, Failure> {
-    let (workspace, compiled, root) = (folder.workspace, folder.compiled, folder.working());
+    let (workspace, compiled, root) = (folder.workspace, folder.compiled, folder.working_dir());
     let replaced = taken.keys().chain(removed);
     let backup = back_up(folder, replaced.filter(|name| before.contains_key(*name)))?;
 
@@ -80,7 +80,7 @@ pub(super) fn write(
         if is_secret(name) {
             text = store::with_lines(&text, name, "");
         } else {
-            remove_with_folders(&root.join(name).with_file_name(tls::NOTE))?;
+            remove_with_folders(&root.join(name).with_file_name(tls::INSPECTION_CACHE_FILE))?;
             remove_with_folders(&root.join(name))?;
         }
     }
@@ -93,10 +93,10 @@ pub(super) fn write(
         }
         let mut lines = String::new();
         for line in str::from_utf8(content)?.lines() {
-            match item::deployed(line) {
+            match item::parse_deployed_line(line) {
                 Some((target, value)) => {
-                    let own = deployed.entry(target).or_default();
-                    own.push((name.clone(), value.to_owned()));
+                    let target_values = deployed.entry(target).or_default();
+                    target_values.push((name.clone(), value.to_owned()));
                 }
                 None => lines += &format!("{line}\n"),
             }
@@ -105,18 +105,18 @@ pub(super) fn write(
     }
     if taken.keys().chain(removed).any(|name| is_secret(name)) {
         fs::create_dir_all(&root)?;
-        write_private(&Scope::Deployed.store(&root), &text)?;
+        write_private(&Scope::Deployed.store_path(&root), &text)?;
     }
 
-    let is_deployed = |inside: &str| Scope::Deployed.has(inside);
+    let is_deployed = |copy_dir: &str| Scope::Deployed.has(copy_dir);
     for target in compiled.plans.keys().filter(|target| is_deployed(target)) {
         let mut values = store::values(store::parse(&text).0);
         values.extend(deployed.remove(&**target).unwrap_or_default());
-        let is_wanted = |inside: &str| target_of(inside) == *target;
-        let is_held = |name: &str| !taken.contains_key(name) && !removed.contains(name);
-        copy(compiled, &root, &values, is_wanted, is_held)?;
+        let is_wanted = |copy_dir: &str| target_of(copy_dir) == *target;
+        let is_pinned = |name: &str| !taken.contains_key(name) && !removed.contains(name);
+        write_copies(compiled, &root, &values, is_wanted, is_pinned)?;
     }
-    previous_values::catch_up(compiled, &root)?;
+    previous_values::update_copies(compiled, &root)?;
     provided::distribute(compiled, &root)?;
     tls::distribute(workspace, compiled)?;
     Ok(backup)
@@ -124,13 +124,13 @@ pub(super) fn write(
 
 /// Keeps what is about to be replaced: after a `git reset`, it may be the only copy of a rotated password.
 fn back_up<'n>(
-    folder: &Folder<'_>,
+    folder: &SealedFolder<'_>,
     names: impl Iterator<Item = &'n String>,
 ) -> Result<Backup, Failure> {
-    let root = folder.working();
+    let root = folder.working_dir();
     let backup = Backup::of(&root);
     let files = names.map(|name| match is_secret(name) {
-        true => Scope::Deployed.store(&root),
+        true => Scope::Deployed.store_path(&root),
         false => root.join(name),
     });
     for file in BTreeSet::from_iter(files) {

@@ -9,28 +9,30 @@ use fs_err as fs;
 use lurus_spec::file_tree::digest;
 use lurus_spec::plan::Content;
 
-use super::super::certificate::{Certificate, DAY, File, Time, all, covers, inspect_certificate};
+use super::super::certificate::{
+    Certificate, File, SECONDS_PER_DAY, Time, covers, inspect_certificate, parse_certificates,
+};
 use super::super::file::{parent, read, write_private};
-use super::openssl::{Request, distrust, hex, missing};
+use super::openssl::{CertificateRequest, openssl_missing_error, random_hex, verification_error};
 use crate::system::outcome::Failure;
 
 /// The certificate of the authority, followed by those that signed it.
-pub(super) const CERTIFICATE: &str = "ca.crt";
+pub(super) const CERTIFICATE_FILE: &str = "ca.crt";
 /// Its key.
-pub(super) const KEY: &str = "ca.key";
+pub(super) const KEY_FILE: &str = "ca.key";
 /// What is known of a certificate that was examined, so that `openssl` need not run for every member in every command.
-pub(crate) const NOTE: &str = "examined.txt";
+pub(crate) const INSPECTION_CACHE_FILE: &str = "examined.txt";
 /// Notes of another version are not believed. COMPAT(0.4.0): they were written without a look at the certificate.
-const NOTE_VERSION: &str = "v2";
+const CACHE_VERSION: &str = "v2";
 
 /// How the name of an authority that Lurus makes begins.
-const NAME: &str = "cluster authority ";
+const NAME_PREFIX: &str = "cluster authority ";
 /// How long an authority that Lurus makes is valid.
-const CA_VALIDITY: i64 = 3650 * DAY;
+const CA_VALIDITY: i64 = 3650 * SECONDS_PER_DAY;
 /// How long the certificate of a member is valid, unless its authority ends before.
-const MEMBER_VALIDITY: i64 = 730 * DAY;
+const MEMBER_VALIDITY: i64 = 730 * SECONDS_PER_DAY;
 /// Certificates are valid from this long before they were made, because clocks differ.
-const LEEWAY: i64 = 60 * 60;
+const CLOCK_SKEW_LEEWAY: i64 = 60 * 60;
 
 /// An authority whose files are fit for use.
 pub(super) struct CertificateAuthority {
@@ -38,9 +40,9 @@ pub(super) struct CertificateAuthority {
     /// What members trust: the certificates that sign themselves.
     pub(super) roots: String,
     /// The certificates between these and a member, which it shows with its own.
-    between: Vec<String>,
+    intermediates: Vec<String>,
     /// Whether its key is there.
-    pub(super) signs: bool,
+    pub(super) can_sign: bool,
     /// Whether it is as Lurus makes them, and so may sign for any name.
     pub(super) is_unconstrained: bool,
     /// Whether it has name constraints, which would not permit an address as a DNS name.
@@ -50,7 +52,7 @@ pub(super) struct CertificateAuthority {
     /// Why its own certificate is weak.
     pub(super) weakness: Option<String>,
     /// From when and until when all of these are valid.
-    pub(super) valid: [i64; 2],
+    pub(super) validity: [i64; 2],
 }
 
 /// The certificate of a member, which fits its key and its authority.
@@ -58,7 +60,7 @@ pub(super) struct SignedCertificate {
     pub(super) names: BTreeSet<String>,
     /// Whether each address is a DNS entry too.
     pub(super) has_addresses_as_names: bool,
-    pub(super) valid: [i64; 2],
+    pub(super) validity: [i64; 2],
 }
 
 /// The key and the certificate chain of a member, by their file names.
@@ -69,62 +71,63 @@ pub(super) type Inspection<T> = Result<Result<T, String>, Failure>;
 
 impl CertificateAuthority {
     /// Creates an authority in a folder that does not exist or is empty.
-    pub(super) fn make(folder: &Utf8Path, cluster: &str, now: i64) -> Result<Self, Failure> {
-        let request = Request {
+    pub(super) fn create(folder: &Utf8Path, cluster: &str, now: i64) -> Result<Self, Failure> {
+        let request = CertificateRequest {
             // Programs find an authority by its name, and for a while they know two.
-            subject: format!("/O={cluster}/CN={NAME}{}", hex()?),
+            subject: format!("/O={cluster}/CN={NAME_PREFIX}{}", random_hex()?),
             names: None,
             addresses_as_names: false,
             signer: None,
-            valid: [now - LEEWAY, now + CA_VALIDITY],
+            validity: [now - CLOCK_SKEW_LEEWAY, now + CA_VALIDITY],
         };
-        let [certificate, key] = request.make(parent(folder))?;
-        replace(folder, [(CERTIFICATE, &certificate), (KEY, &key)])?;
+        let [certificate, key] = request.issue(parent(folder))?;
+        replace_folder(folder, [(CERTIFICATE_FILE, &certificate), (KEY_FILE, &key)])?;
         Ok(Self {
             folder: folder.to_owned(),
             roots: certificate,
-            between: Vec::new(),
-            signs: true,
+            intermediates: Vec::new(),
+            can_sign: true,
             is_unconstrained: true,
             is_constrained: false,
             missing_extension: None,
             weakness: None,
-            valid: request.valid,
+            validity: request.validity,
         })
     }
 
     pub(super) fn read(folder: &Utf8Path, now: i64) -> Inspection<Self> {
-        let signs = folder.join(KEY).exists();
-        let all = match examine(folder, CERTIFICATE, signs.then_some(KEY), now)? {
+        let can_sign = folder.join(KEY_FILE).exists();
+        let all = match inspect_chain(folder, CERTIFICATE_FILE, can_sign.then_some(KEY_FILE), now)?
+        {
             Ok(all) => all,
             Err(why) => return Ok(Err(why)),
         };
         if let Some(other) = all.iter().find(|one| !one.is_ca) {
             return Ok(Err(format!(
-                "{CERTIFICATE} has the certificate of {}, which is not a CA: use one with `CA:TRUE`",
+                "{CERTIFICATE_FILE} has the certificate of {}, which is not a CA: use one with `CA:TRUE`",
                 other.subject
             )));
         }
-        let (roots, between): (Vec<_>, Vec<_>) =
+        let (roots, intermediates): (Vec<_>, Vec<_>) =
             all.iter().partition(|one| one.subject == one.issuer);
-        if let ([], Some(last)) = (&roots[..], between.last()) {
+        if let ([], Some(last)) = (&roots[..], intermediates.last()) {
             return Ok(Err(format!(
-                "{CERTIFICATE} lacks the certificate of {}: append each issuer to the file, up to the self-signed root",
+                "{CERTIFICATE_FILE} lacks the certificate of {}: append each issuer to the file, up to the self-signed root",
                 last.issuer
             )));
         }
         Ok(Ok(Self {
             folder: folder.to_owned(),
             roots: roots.iter().map(|one| one.pem.as_str()).collect(),
-            between: between.iter().map(|one| one.pem.clone()).collect(),
-            signs,
+            intermediates: intermediates.iter().map(|one| one.pem.clone()).collect(),
+            can_sign,
             is_unconstrained: all
                 .iter()
-                .all(|one| one.subject.starts_with(&format!("CN={NAME}"))),
+                .all(|one| one.subject.starts_with(&format!("CN={NAME_PREFIX}"))),
             is_constrained: all.iter().any(|one| one.is_constrained),
             missing_extension: all.iter().find_map(|one| one.missing_extension),
             weakness: all.first().and_then(Certificate::weakness),
-            valid: shared(&all),
+            validity: common_validity(&all),
         }))
     }
 
@@ -137,8 +140,8 @@ impl CertificateAuthority {
     ) -> Result<(), Failure> {
         let ([chain, key], signed) = self.sign(member, names, now)?;
         let folder = self.folder.join(member);
-        replace(&folder, [(Content::CHAIN, &chain), (Content::KEY, &key)])?;
-        self.note(member, &signed)
+        replace_folder(&folder, [(Content::CHAIN, &chain), (Content::KEY, &key)])?;
+        self.cache_inspection(member, &signed)
     }
 
     /// The files that a member would have after [`issue`](Self::issue), which are not stored. Without a key, those that the team provides.
@@ -148,7 +151,7 @@ impl CertificateAuthority {
         names: &BTreeSet<String>,
         now: i64,
     ) -> Result<Files, Failure> {
-        if !self.signs {
+        if !self.can_sign {
             return self.files(member);
         }
         let ([certificate, key], _) = self.sign(member, names, now)?;
@@ -162,46 +165,57 @@ impl CertificateAuthority {
         names: &BTreeSet<String>,
         now: i64,
     ) -> Result<([String; 2], SignedCertificate), Failure> {
-        let signer = [CERTIFICATE, KEY].map(|file| self.folder.join(file));
-        let request = Request {
+        let signer = [CERTIFICATE_FILE, KEY_FILE].map(|file| self.folder.join(file));
+        let request = CertificateRequest {
             // With the space, nobody takes it for one more host name.
             subject: format!("/CN=member {member:.57}"),
             names: Some(names),
             addresses_as_names: !self.is_constrained,
             signer: Some([&signer[0], &signer[1]]),
-            valid: [now - LEEWAY, self.valid[1].min(now + MEMBER_VALIDITY)],
+            validity: [
+                now - CLOCK_SKEW_LEEWAY,
+                self.validity[1].min(now + MEMBER_VALIDITY),
+            ],
         };
         let signed = SignedCertificate {
             names: names.clone(),
             has_addresses_as_names: request.addresses_as_names,
-            valid: request.valid,
+            validity: request.validity,
         };
-        Ok((request.make(&self.folder)?, signed))
+        Ok((request.issue(&self.folder)?, signed))
     }
 
     /// Whether a member has a weak certificate that this CA can replace. COMPAT(0.4.0): LibreSSL signed them with SHA-1.
-    pub(super) fn has_weak(&self, member: &str) -> Result<bool, Failure> {
+    pub(super) fn has_weak_certificate(&self, member: &str) -> Result<bool, Failure> {
         let name = Content::CHAIN;
         let path = self.folder.join(member).join(name);
-        if !self.signs || !path.exists() {
+        if !self.can_sign || !path.exists() {
             return Ok(false);
         }
         let bytes = &fs::read(path)?;
-        let chain = all(File { name, bytes });
+        let chain = parse_certificates(File { name, bytes });
         Ok(chain.is_ok_and(|chain| chain[0].weakness().is_some()))
     }
 
-    /// The certificate of a member; `None` if it has none, or [a weak one](Self::has_weak). It is noted for the next command.
-    pub(super) fn signed(&self, member: &str, now: i64) -> Inspection<Option<SignedCertificate>> {
-        let examined = self.examined(member, now)?;
+    /// The certificate of a member; `None` if it has none, or [a weak one](Self::has_weak_certificate). It is noted for the next command.
+    pub(super) fn member_certificate(
+        &self,
+        member: &str,
+        now: i64,
+    ) -> Inspection<Option<SignedCertificate>> {
+        let examined = self.inspect_member(member, now)?;
         if let Ok(Some(signed)) = &examined {
-            self.note(member, signed)?;
+            self.cache_inspection(member, signed)?;
         }
         Ok(examined)
     }
 
     /// The same, without writing anything.
-    pub(super) fn examined(&self, member: &str, now: i64) -> Inspection<Option<SignedCertificate>> {
+    pub(super) fn inspect_member(
+        &self,
+        member: &str,
+        now: i64,
+    ) -> Inspection<Option<SignedCertificate>> {
         let folder = self.folder.join(member);
         match [Content::CHAIN, Content::KEY].map(|file| (file, folder.join(file).exists())) {
             [(_, false), (_, false)] => return Ok(Ok(None)),
@@ -210,49 +224,56 @@ impl CertificateAuthority {
             }
             _ => {}
         }
-        let (note, sum) = (read(&folder.join(NOTE))?, self.sum(member)?);
-        let noted = note.as_ref().and_then(|note| {
-            let mut fields = note.strip_prefix(&sum)?.split_whitespace();
-            let valid = [fields.next()?.parse().ok()?, fields.next()?.parse().ok()?];
+        let (cache_entry, sum) = (
+            read(&folder.join(INSPECTION_CACHE_FILE))?,
+            self.cache_digest(member)?,
+        );
+        let cached = cache_entry.as_ref().and_then(|cache_entry| {
+            let mut fields = cache_entry.strip_prefix(&sum)?.split_whitespace();
+            let validity = [fields.next()?.parse().ok()?, fields.next()?.parse().ok()?];
             let has_addresses_as_names = fields.next()?.parse().ok()?;
             let names = fields.map(str::to_owned).collect();
             Some(SignedCertificate {
                 names,
                 has_addresses_as_names,
-                valid,
+                validity,
             })
         });
-        if noted.is_some() {
-            return Ok(Ok(noted));
+        if cached.is_some() {
+            return Ok(Ok(cached));
         }
-        let mut all = match examine(&folder, Content::CHAIN, Some(Content::KEY), now)? {
+        let mut all = match inspect_chain(&folder, Content::CHAIN, Some(Content::KEY), now)? {
             Ok(all) => all,
-            Err(_) if self.has_weak(member)? => return Ok(Ok(None)),
+            Err(_) if self.has_weak_certificate(member)? => return Ok(Ok(None)),
             Err(why) => return Ok(Err(why)),
         };
-        let valid = shared(&all);
+        let validity = common_validity(&all);
         // Its time is judged in every run, in plainer words.
-        let when = now.max(valid[0]).min(valid[1] - 1);
-        if let Some(why) = self.distrust(member, when)? {
+        let when = now.max(validity[0]).min(validity[1] - 1);
+        if let Some(why) = self.verification_error(member, when)? {
             return Ok(Err(why));
         }
-        let own = all.remove(0);
+        let first_certificate = all.remove(0);
         Ok(Ok(Some(SignedCertificate {
-            names: own.names.into_iter().collect(),
-            has_addresses_as_names: own.has_addresses_as_names,
-            valid,
+            names: first_certificate.names.into_iter().collect(),
+            has_addresses_as_names: first_certificate.has_addresses_as_names,
+            validity,
         })))
     }
 
     /// Why members would refuse the certificate of this one.
-    pub(super) fn distrust(&self, member: &str, now: i64) -> Result<Option<String>, Failure> {
+    pub(super) fn verification_error(
+        &self,
+        member: &str,
+        now: i64,
+    ) -> Result<Option<String>, Failure> {
         let chain = self.folder.join(member).join(Content::CHAIN);
-        let why = distrust(&self.folder.join(CERTIFICATE), &chain, now, false)?;
-        Ok(why.map(|why| format!("clients that trust {CERTIFICATE} reject it {why}")))
+        let why = verification_error(&self.folder.join(CERTIFICATE_FILE), &chain, now, false)?;
+        Ok(why.map(|why| format!("clients that trust {CERTIFICATE_FILE} reject it {why}")))
     }
 
     /// Why only strict clients would refuse the certificate of this member. Its dates are checked elsewhere.
-    pub(super) fn strict_distrust(
+    pub(super) fn strict_verification_error(
         &self,
         member: &str,
         now: i64,
@@ -263,12 +284,12 @@ impl CertificateAuthority {
                 "because a CA certificate does not include {extension}"
             )));
         }
-        let Ok(Some(SignedCertificate { valid, .. })) = self.examined(member, now)? else {
+        let Ok(Some(SignedCertificate { validity, .. })) = self.inspect_member(member, now)? else {
             return Ok(None);
         };
-        let when = now.min(valid[1].min(self.valid[1]) - 1);
+        let when = now.min(validity[1].min(self.validity[1]) - 1);
         let chain = self.folder.join(member).join(Content::CHAIN);
-        distrust(&self.folder.join(CERTIFICATE), &chain, when, true)
+        verification_error(&self.folder.join(CERTIFICATE_FILE), &chain, when, true)
     }
 
     /// The files of a member: its certificate with those that signed it, and its key.
@@ -279,7 +300,7 @@ impl CertificateAuthority {
 
     fn with_chain(&self, certificate: &str, key: String) -> Files {
         let mut chain = certificate.replace('\r', "").trim_end().to_owned() + "\n";
-        for signer in &self.between {
+        for signer in &self.intermediates {
             if !chain.contains(signer) {
                 chain += signer;
             }
@@ -287,29 +308,29 @@ impl CertificateAuthority {
         [(Content::KEY, key), (Content::CHAIN, chain)]
     }
 
-    fn note(&self, member: &str, signed: &SignedCertificate) -> Result<(), Failure> {
+    fn cache_inspection(&self, member: &str, signed: &SignedCertificate) -> Result<(), Failure> {
         let SignedCertificate {
             names,
             has_addresses_as_names,
-            valid,
+            validity,
         } = signed;
         let names: String = names.iter().map(|name| format!("{name}\n")).collect();
         let text = format!(
             "{}\n{} {} {has_addresses_as_names}\n{names}",
-            self.sum(member)?,
-            valid[0],
-            valid[1]
+            self.cache_digest(member)?,
+            validity[0],
+            validity[1]
         );
-        write_private(&self.folder.join(member).join(NOTE), &text).map(drop)
+        write_private(&self.folder.join(member).join(INSPECTION_CACHE_FILE), &text).map(drop)
     }
 
     /// The digest of all that a note depends on.
-    fn sum(&self, member: &str) -> Result<String, Failure> {
-        let mut bytes = fs::read(self.folder.join(CERTIFICATE))?;
+    fn cache_digest(&self, member: &str) -> Result<String, Failure> {
+        let mut bytes = fs::read(self.folder.join(CERTIFICATE_FILE))?;
         for file in [Content::CHAIN, Content::KEY] {
             bytes.extend(fs::read(self.folder.join(member).join(file))?);
         }
-        Ok(format!("{NOTE_VERSION} {}", digest(&bytes)))
+        Ok(format!("{CACHE_VERSION} {}", digest(&bytes)))
     }
 }
 
@@ -327,14 +348,14 @@ pub(super) fn not_yet_valid([begins, _]: [i64; 2], now: i64) -> Option<String> {
     (begins > now).then(|| {
         format!(
             "it is not valid before {}, and the clock of this machine says {}: set the clock, or wait until then",
-            Time::minute(begins),
-            Time::minute(now)
+            Time::format_minute(begins),
+            Time::format_minute(now)
         )
     })
 }
 
 /// The certificates in a file, of which the first belongs to the key.
-fn examine(
+fn inspect_chain(
     folder: &Utf8Path,
     name: &str,
     key: Option<&str>,
@@ -344,16 +365,17 @@ fn examine(
     let chain = File { name, bytes };
     if let Some(name) = key {
         let bytes = &fs::read(folder.join(name))?;
-        let looked = inspect_certificate(chain, File { name, bytes }, &[], now).map_err(missing)?;
-        if let Some(why) = looked.refused.into_iter().next() {
+        let inspection = inspect_certificate(chain, File { name, bytes }, &[], now)
+            .map_err(openssl_missing_error)?;
+        if let Some(why) = inspection.errors.into_iter().next() {
             return Ok(Err(why));
         }
     }
-    Ok(all(chain))
+    Ok(parse_certificates(chain))
 }
 
 /// The time in which all of these are valid.
-fn shared(all: &[Certificate]) -> [i64; 2] {
+fn common_validity(all: &[Certificate]) -> [i64; 2] {
     all.iter().fold([i64::MIN, i64::MAX], |[from, to], one| {
         [
             from.max(one.not_before.seconds),
@@ -363,7 +385,7 @@ fn shared(all: &[Certificate]) -> [i64; 2] {
 }
 
 /// Replaces a folder with one that has these files. After an interruption, it has both or is not there.
-fn replace(folder: &Utf8Path, files: [(&str, &String); 2]) -> Result<(), Failure> {
+fn replace_folder(folder: &Utf8Path, files: [(&str, &String); 2]) -> Result<(), Failure> {
     let [new, old] = ["new", "old"].map(|end| folder.with_extension(end));
     for left in [&new, &old].into_iter().filter(|left| left.exists()) {
         fs::remove_dir_all(left)?;
@@ -372,12 +394,12 @@ fn replace(folder: &Utf8Path, files: [(&str, &String); 2]) -> Result<(), Failure
     for (name, text) in files {
         write_private(&new.join(name), text)?;
     }
-    let was_there = folder.exists();
-    if was_there {
+    let existed = folder.exists();
+    if existed {
         fs::rename(folder, &old)?;
     }
     fs::rename(new, folder)?;
-    if was_there {
+    if existed {
         fs::remove_dir_all(old)?;
     }
     Ok(())

@@ -7,13 +7,13 @@ use std::process::{Command, Stdio};
 use camino::Utf8Path;
 use fs_err as fs;
 
-use super::super::certificate::{File, Time, all};
+use super::super::certificate::{File, Time, parse_certificates};
 use super::super::file::parent;
 use crate::system::environment;
 use crate::system::outcome::Failure;
 
 /// What a certificate is made of.
-pub(super) struct Request<'a> {
+pub(super) struct CertificateRequest<'a> {
     /// `/CN=pg-1`
     pub(super) subject: String,
     /// The names of a member; `None` for an authority.
@@ -23,7 +23,7 @@ pub(super) struct Request<'a> {
     /// The files with the certificate and the key that sign it; `None` if it signs itself.
     pub(super) signer: Option<[&'a Utf8Path; 2]>,
     /// From when and until when it is valid, in seconds since 1970.
-    pub(super) valid: [i64; 2],
+    pub(super) validity: [i64; 2],
 }
 
 /// Only `openssl ca` can set the first day in all versions, and it wants a database. The default digest of LibreSSL is SHA-1.
@@ -34,9 +34,9 @@ const CONFIG: &str = "\
 [own]\ndatabase = index\nserial = serial\nnew_certs_dir = .\ndefault_md = sha256\npolicy = policy\nx509_extensions = extensions\n\
 [extensions]\nsubjectKeyIdentifier = hash\nauthorityKeyIdentifier = keyid\n";
 
-impl Request<'_> {
+impl CertificateRequest<'_> {
     /// A new key with P-256, and its certificate, both in PEM. The key is only ever written below `private`.
-    pub(super) fn make(&self, private: &Utf8Path) -> Result<[String; 2], Failure> {
+    pub(super) fn issue(&self, private: &Utf8Path) -> Result<[String; 2], Failure> {
         let scratch = tempfile::tempdir_in(private)?;
         let at = scratch.path();
         let extensions = match self.names {
@@ -56,13 +56,16 @@ impl Request<'_> {
         fs::write(at.join("config"), format!("{CONFIG}{extensions}\n"))?;
         fs::write(at.join("index"), "")?;
         // Some programs take a renewed certificate only if its number is another one.
-        fs::write(at.join("serial"), format!("40{}{}\n", hex()?, hex()?))?;
+        fs::write(
+            at.join("serial"),
+            format!("40{}{}\n", random_hex()?, random_hex()?),
+        )?;
         let mut request = openssl(
             "req -new -config config -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -pkeyopt ec_param_enc:named_curve -nodes -keyout key -out request",
         );
         let mut sign = openssl("ca -batch -notext -config config -in request -out certificate");
-        let [begins, ends] = self.valid.map(Time::stamp);
-        sign.args(["-startdate", &begins, "-enddate", &ends]);
+        let [not_before, not_after] = self.validity.map(Time::format_asn1);
+        sign.args(["-startdate", &not_before, "-enddate", &not_after]);
         match self.signer {
             Some([certificate, key]) => sign
                 .arg("-cert")
@@ -72,7 +75,7 @@ impl Request<'_> {
             None => sign.args(["-selfsign", "-keyfile", "key"]),
         };
         for command in [request.args(["-subj", &self.subject]), &mut sign] {
-            if let Some(why) = refusal(command.current_dir(at))? {
+            if let Some(why) = failure_output(command.current_dir(at))? {
                 let subject = &self.subject;
                 let why = format!("cannot create the certificate {subject}: {why}");
                 return Err(Failure::Machine(why));
@@ -80,7 +83,7 @@ impl Request<'_> {
         }
         let read = |file: &str| fs::read_to_string(at.join(file));
         let certificate = read("certificate")?;
-        if let Some(why) = self.defect(&certificate)? {
+        if let Some(why) = self.mismatch(&certificate)? {
             return Err(Failure::Machine(format!(
                 "the certificate {} that `openssl` has created {why}, so it was discarded: put OpenSSL 3 first on the PATH, and run the command again",
                 self.subject
@@ -90,9 +93,9 @@ impl Request<'_> {
     }
 
     /// How a new certificate differs from what was requested.
-    fn defect(&self, pem: &str) -> Result<Option<String>, Failure> {
+    fn mismatch(&self, pem: &str) -> Result<Option<String>, Failure> {
         let (name, bytes) = ("certificate", pem.as_bytes());
-        let issued = all(File { name, bytes });
+        let issued = parse_certificates(File { name, bytes });
         let Ok([issued]) = issued.as_deref() else {
             return Ok(Some("cannot be read".to_owned()));
         };
@@ -102,7 +105,7 @@ impl Request<'_> {
                 Some(format!("does not cover {name}"))
             } else if issued.is_ca != self.names.is_none() {
                 Some("has the wrong basic constraints".to_owned())
-            } else if [issued.not_before.seconds, issued.expires_at.seconds] != self.valid {
+            } else if [issued.not_before.seconds, issued.expires_at.seconds] != self.validity {
                 Some("has the wrong validity period".to_owned())
             } else {
                 issued.weakness()
@@ -113,7 +116,7 @@ impl Request<'_> {
 
 /// Why those who trust `ca` refuse `chain`, from a server or from a client; `None` if they accept it. Strict
 /// clients, such as Python 3.13, also demand the extensions of RFC 5280.
-pub(super) fn distrust(
+pub(super) fn verification_error(
     ca: &Utf8Path,
     chain: &Utf8Path,
     now: i64,
@@ -126,7 +129,7 @@ pub(super) fn distrust(
         verify.arg("-CApath").arg(parent(ca));
         verify.env("SSL_CERT_DIR", parent(ca));
         verify.arg("-CAfile").arg(ca);
-        if let Some(why) = refusal(verify.arg("-untrusted").args([chain, chain]))? {
+        if let Some(why) = failure_output(verify.arg("-untrusted").args([chain, chain]))? {
             let mut reasons = why.lines().filter_map(|line| line.split_once("lookup:"));
             let why = reasons.next().map_or(why.as_str(), |(_, why)| why.trim());
             return Ok(Some(format!("as a {of} certificate: {why}")));
@@ -136,7 +139,7 @@ pub(super) fn distrust(
 }
 
 /// Sixteen random hexadecimal digits.
-pub(super) fn hex() -> Result<String, Failure> {
+pub(super) fn random_hex() -> Result<String, Failure> {
     let number = getrandom::u64().map_err(|error| Failure::Machine(error.to_string()))?;
     Ok(format!("{number:016x}"))
 }
@@ -148,14 +151,14 @@ fn openssl(words: &str) -> Command {
 }
 
 /// What the command printed if it failed.
-fn refusal(command: &mut Command) -> Result<Option<String>, Failure> {
-    let output = command.output().map_err(missing)?;
+fn failure_output(command: &mut Command) -> Result<Option<String>, Failure> {
+    let output = command.output().map_err(openssl_missing_error)?;
     let printed = [output.stderr, output.stdout].concat();
     let printed = String::from_utf8_lossy(&printed).trim().to_owned();
     Ok((!output.status.success()).then_some(printed))
 }
 
-pub(super) fn missing(error: std::io::Error) -> Failure {
+pub(super) fn openssl_missing_error(error: std::io::Error) -> Failure {
     Failure::Machine(format!(
         "cannot run `openssl`, which creates and reads the members' certificates: {error}; install it, and run the command again"
     ))

@@ -10,15 +10,15 @@ use lurus_spec::targets::hosts::Hosts;
 
 use super::super::advice::fetch_command;
 use super::super::file::{read, write_private};
-use super::ca::{CERTIFICATE, CertificateAuthority};
-use super::fill;
-use super::store::{CA, CERTIFICATES, CURRENT, NEXT, Store};
+use super::ca::{CERTIFICATE_FILE, CertificateAuthority};
+use super::store::{CA, CERTIFICATES, CURRENT_DIR, NEXT_DIR, Store};
+use super::sync_folder;
 use crate::planner::rotation::certificates::{Phase, StoredState};
 use crate::system::outcome::Failure;
 
-pub(super) const ROTATION: &str = "rotation.txt";
+pub(super) const ROTATION_FILE: &str = "rotation.txt";
 /// A line of that file, among the members: the phase has handed out weak certificates before.
-const WAS_WEAK: &str = "# repeated because of weak certificates";
+const WEAK_MARKER: &str = "# repeated because of weak certificates";
 
 impl Phase {
     const ALL: [Self; 4] = [Self::Renew, Self::TrustBoth, Self::Switch, Self::TrustNext];
@@ -57,39 +57,41 @@ pub(crate) struct CanaryBackup {
 
 impl CanaryBackup {
     pub(crate) fn undo(self) -> Result<(), Failure> {
-        fill(&self.copy, &self.old, false).map(drop)
+        sync_folder(&self.copy, &self.old, false).map(drop)
     }
 }
 
 impl Store<'_> {
     /// What the rotation with this first phase has to know. Fails if it can neither begin nor go on.
-    pub(crate) fn before_rotation(&self, first: Phase, now: i64) -> Result<StoredState, Failure> {
+    pub(crate) fn rotation_state(&self, first: Phase, now: i64) -> Result<StoredState, Failure> {
         let cluster = &self.plan.folder;
         if self.holders.is_empty() {
             return Err(Failure::Usage(format!(
                 "no member of {cluster} has a certificate: write `.encryption(Encryption::Required)` on the cluster, and run `cargo xtask rollout {cluster}`"
             )));
         }
-        if !self.folder.join(CERTIFICATE).exists() {
-            let then = match self.target == Hosts.name() {
+        if !self.folder.join(CERTIFICATE_FILE).exists() {
+            let next_step = match self.target == Hosts.name() {
                 true => format!("run `{}`", fetch_command(cluster)),
                 false => "it is on the machine from which the cluster was started".to_owned(),
             };
-            return Err(self.refusal(&self.folder, &format!("there is no CA: {then}")));
+            return Err(self.refusal(&self.folder, &format!("there is no CA: {next_step}")));
         }
         match self.progress()? {
             Some((begun, _)) if begun.replaces() != first.replaces() => {
                 Err(Failure::Machine(format!(
                     "the rotation of the {} is unfinished: first run `{}`",
                     begun.noun(),
-                    self.rotate(begun.replaces())
+                    self.rotate_command(begun.replaces())
                 )))
             }
             progress => Ok(StoredState {
-                has_expired: self.first_end(now)?.is_some_and(|(_, ends)| ends <= now),
+                has_expired: self
+                    .earliest_expiry(now)?
+                    .is_some_and(|(_, expires_at)| expires_at <= now),
                 has_served_weak: self.has_served_weak(now)?,
                 // `prepare` creates a next CA that is missing, and says what is wrong with another.
-                has_same_roots: (progress.is_some() || self.folder.join(NEXT).exists())
+                has_same_roots: (progress.is_some() || self.folder.join(NEXT_DIR).exists())
                     && self.has_same_roots(now).unwrap_or(false),
                 progress,
             }),
@@ -99,10 +101,10 @@ impl Store<'_> {
     /// Makes or examines all certificates that a rotation hands out, before any member learns of it.
     pub(crate) fn prepare(&self, first: Phase, now: i64) -> Result<(), Failure> {
         if first == Phase::Renew {
-            return self.complete(&self.issuer(first, now)?, true, now);
+            return self.issue_missing(&self.issuer(first, now)?, true, now);
         }
-        let current = self.load_ca(CURRENT, false, now)?;
-        let next = self.folder.join(NEXT);
+        let current = self.load_ca(CURRENT_DIR, false, now)?;
+        let next = self.folder.join(NEXT_DIR);
         if !current.is_unconstrained && !next.exists() {
             let next = self.workspace.display_path(&next);
             let why = format!(
@@ -110,21 +112,25 @@ impl Store<'_> {
             );
             return Err(self.refusal(&current.folder, &why));
         }
-        let mut ca = self.load_ca(NEXT, true, now)?;
+        let mut ca = self.load_ca(NEXT_DIR, true, now)?;
         // No member trusts it yet.
         if ca.is_unconstrained && ca.weakness.is_some() {
-            ca = CertificateAuthority::make(&next, self.plan.cluster.as_str(), now)?;
+            ca = CertificateAuthority::create(&next, self.plan.cluster.as_str(), now)?;
         }
-        self.complete(&ca, true, now)
+        self.issue_missing(&ca, true, now)
     }
 
     /// The CA whose certificates members get in a phase.
     fn issuer(&self, phase: Phase, now: i64) -> Result<CertificateAuthority, Failure> {
-        let name = if phase == Phase::Renew { CURRENT } else { NEXT };
+        let name = if phase == Phase::Renew {
+            CURRENT_DIR
+        } else {
+            NEXT_DIR
+        };
         let ca = self.load_ca(name, false, now)?;
         // Nobody brings certificates of a CA that Lurus made, so members would get the ones that they have.
-        if ca.is_unconstrained && !ca.signs {
-            return Err(self.refusal(&ca.folder, &self.without_key()));
+        if ca.is_unconstrained && !ca.can_sign {
+            return Err(self.refusal(&ca.folder, &self.missing_key_advice()));
         }
         Ok(ca)
     }
@@ -142,13 +148,13 @@ impl Store<'_> {
             self.ensure_not_expiring(&ca, now)?;
         }
         // Provided certificates have to pass all checks of a renewal first.
-        self.complete(&ca, !ca.signs, now)?;
+        self.issue_missing(&ca, !ca.can_sign, now)?;
         let new = ca.canary_files(holder.name.as_str(), &holder.names, now)?;
         let (copy, mut old) = (self.copy_of(holder), Vec::new());
         for (name, _) in &new {
             old.extend(read(&copy.join(name))?.map(|text| (*name, text)));
         }
-        fill(&copy, &new, false)?;
+        sync_folder(&copy, &new, false)?;
         Ok(CanaryBackup { copy, old })
     }
 
@@ -156,7 +162,7 @@ impl Store<'_> {
     pub(super) fn repeat_phase(&self) -> Result<(), Failure> {
         match self.progress()? {
             None | Some((Phase::TrustBoth, _)) => Ok(()),
-            Some((phase, _)) => self.record(phase, &[WAS_WEAK.to_owned()].into()),
+            Some((phase, _)) => self.record_progress(phase, &[WEAK_MARKER.to_owned()].into()),
         }
     }
 
@@ -164,21 +170,21 @@ impl Store<'_> {
     pub(crate) fn has_served_weak(&self, now: i64) -> Result<bool, Failure> {
         if self
             .progress()?
-            .is_some_and(|(_, done)| done.contains(WAS_WEAK))
+            .is_some_and(|(_, done)| done.contains(WEAK_MARKER))
         {
             return Ok(true);
         }
-        match self.in_use(now)? {
+        match self.active_ca(now)? {
             Some(ca) => Ok(!self.weak_members(&ca, now)?.is_empty()),
             None => Ok(false),
         }
     }
 
     /// Begins or resumes a phase: updates the members' copies, and returns who is through with it.
-    pub(crate) fn enter(&self, phase: Phase, now: i64) -> Result<BTreeSet<String>, Failure> {
+    pub(crate) fn enter_phase(&self, phase: Phase, now: i64) -> Result<BTreeSet<String>, Failure> {
         let (begun, mut done) = self.progress()?.unwrap_or((phase, BTreeSet::new()));
-        done.retain(|line| begun == phase || line == WAS_WEAK);
-        self.record(phase, &done)?;
+        done.retain(|line| begun == phase || line == WEAK_MARKER);
+        self.record_progress(phase, &done)?;
         self.provide(now)?;
         Ok(self.progress()?.map_or(done, |(_, done)| done))
     }
@@ -186,19 +192,19 @@ impl Store<'_> {
     /// Whether members trust the same before and after the authority is replaced.
     pub(crate) fn has_same_roots(&self, now: i64) -> Result<bool, Failure> {
         // Only the end of a rotation moves a folder, and then every member is through.
-        if [CURRENT, NEXT]
+        if [CURRENT_DIR, NEXT_DIR]
             .iter()
             .any(|name| !self.folder.join(name).exists())
         {
             return Ok(true);
         }
         let roots = |name| self.load_ca(name, false, now).map(|own| own.roots);
-        Ok(roots(CURRENT)? == roots(NEXT)?)
+        Ok(roots(CURRENT_DIR)? == roots(NEXT_DIR)?)
     }
 
     /// The phase of a rotation that has begun, and the members that are through with it.
     pub(crate) fn progress(&self) -> Result<Option<(Phase, BTreeSet<String>)>, Failure> {
-        let path = self.folder.join(ROTATION);
+        let path = self.folder.join(ROTATION_FILE);
         let Some(text) = read(&path)? else {
             return Ok(None);
         };
@@ -217,10 +223,14 @@ impl Store<'_> {
     }
 
     /// Remembers what [`Store::progress`] returns.
-    pub(crate) fn record(&self, phase: Phase, done: &BTreeSet<String>) -> Result<(), Failure> {
+    pub(crate) fn record_progress(
+        &self,
+        phase: Phase,
+        done: &BTreeSet<String>,
+    ) -> Result<(), Failure> {
         let done: String = done.iter().map(|member| format!("{member}\n")).collect();
         write_private(
-            &self.folder.join(ROTATION),
+            &self.folder.join(ROTATION_FILE),
             &format!("{}\n{done}", phase.as_str()),
         )
         .map(drop)
@@ -228,7 +238,8 @@ impl Store<'_> {
 
     /// Ends a rotation. Each of its moves may be the last before an interruption.
     pub(crate) fn finish(&self) -> Result<(), Failure> {
-        let [former, current, next] = ["former", CURRENT, NEXT].map(|name| self.folder.join(name));
+        let [former, current, next] =
+            ["former", CURRENT_DIR, NEXT_DIR].map(|name| self.folder.join(name));
         let is_replaced = matches!(self.progress()?, Some((Phase::TrustNext, _)));
         if is_replaced && next.exists() {
             if current.exists() {
@@ -239,6 +250,6 @@ impl Store<'_> {
             }
             fs::rename(next, current)?;
         }
-        Ok(fs::remove_file(self.folder.join(ROTATION))?)
+        Ok(fs::remove_file(self.folder.join(ROTATION_FILE))?)
     }
 }

@@ -7,9 +7,9 @@ use lurus_spec::targets::CertificateHolder;
 
 use super::super::certificate::{covers, now};
 use super::super::provided::FOLDER;
-use super::ca::{CERTIFICATE, CertificateAuthority, KEY};
-use super::rotation::ROTATION;
-use super::store::{CURRENT, Store};
+use super::ca::{CERTIFICATE_FILE, CertificateAuthority, KEY_FILE};
+use super::rotation::ROTATION_FILE;
+use super::store::{CURRENT_DIR, Store};
 use crate::system::outcome::Failure;
 
 pub(crate) struct SharedFiles<'a> {
@@ -30,27 +30,27 @@ impl<'a> SharedFiles<'a> {
             .into_iter()
             .map(|CertificateHolder { name, .. }| {
                 (
-                    format!("{folder}/{CURRENT}/{name}/{}", Content::CHAIN),
+                    format!("{folder}/{CURRENT_DIR}/{name}/{}", Content::CHAIN),
                     name.to_string(),
                 )
             });
         Self {
-            ca: format!("{folder}/{CURRENT}/{CERTIFICATE}"),
-            ca_key: format!("{folder}/{CURRENT}/{KEY}"),
-            rotation: format!("{folder}/{ROTATION}"),
+            ca: format!("{folder}/{CURRENT_DIR}/{CERTIFICATE_FILE}"),
+            ca_key: format!("{folder}/{CURRENT_DIR}/{KEY_FILE}"),
+            rotation: format!("{folder}/{ROTATION_FILE}"),
             members: members.collect(),
             store,
         }
     }
 
     /// The names in each certificate of the working copy that the current CA has issued.
-    pub(crate) fn issued(&self) -> Result<BTreeMap<String, BTreeSet<String>>, Failure> {
-        let (folder, mut issued) = (self.store.folder.join(CURRENT), BTreeMap::new());
-        if folder.join(CERTIFICATE).exists()
+    pub(crate) fn issued_names(&self) -> Result<BTreeMap<String, BTreeSet<String>>, Failure> {
+        let (folder, mut issued) = (self.store.folder.join(CURRENT_DIR), BTreeMap::new());
+        if folder.join(CERTIFICATE_FILE).exists()
             && let Ok(authority) = CertificateAuthority::read(&folder, now())?
         {
             for (path, member) in &self.members {
-                if let Ok(Some(own)) = authority.examined(member, now())? {
+                if let Ok(Some(own)) = authority.inspect_member(member, now())? {
                     issued.insert(path.clone(), own.names);
                 }
             }
@@ -68,7 +68,7 @@ impl<'a> SharedFiles<'a> {
         own.all(|holder| match has_ca_key {
             true => holder.names == *names,
             false => holder
-                .required
+                .required_names
                 .iter()
                 .all(|name| names.iter().any(|own| covers(own, name))),
         })

@@ -5,7 +5,7 @@ use lurus_spec::plan::{Cost, ServerCertificate};
 use lurus_spec::targets::Target;
 use lurus_spec::targets::local::Local;
 
-use super::super::certificate::DAY;
+use super::super::certificate::SECONDS_PER_DAY;
 use super::super::file::{files_below, parent, write_private};
 use super::*;
 use crate::Spec;
@@ -34,16 +34,16 @@ pub(crate) fn with_tls(pg: Option<Tls>) -> Arc<Compiled> {
 
 pub(crate) fn serving(names: &[&str]) -> Tls {
     let serves = ServerCertificate {
-        advertises: false,
-        renewal: Cost::Reload("reload".to_owned()),
-        fronts: Vec::new(),
+        advertises_peers: false,
+        renewal_cost: Cost::Reload("reload".to_owned()),
+        passthrough_proxies: Vec::new(),
         names: names.iter().map(ToString::to_string).collect(),
         ports: Vec::new(),
         other_ports: Vec::new(),
     };
     Tls {
         trust: Cost::Restart,
-        serves: Some(serves),
+        server_certificate: Some(serves),
     }
 }
 
@@ -189,8 +189,16 @@ fn members_show_the_intermediate_authority_of_a_team_and_trust_its_root() {
         &format!("{STRICT} tls.crt >&2; cat ca.crt"),
     );
     assert_eq!(output, place.read(&format!("{CURRENT}/root.crt")));
-    assert!(store.ending(now() + 60 * DAY).unwrap().is_none());
-    let (_, what) = store.ending(now() + 80 * DAY).unwrap().unwrap();
+    assert!(
+        store
+            .expiry_warning(now() + 60 * SECONDS_PER_DAY)
+            .unwrap()
+            .is_none()
+    );
+    let (_, what) = store
+        .expiry_warning(now() + 80 * SECONDS_PER_DAY)
+        .unwrap()
+        .unwrap();
     assert_eq!(what, "authority");
 }
 
@@ -221,7 +229,7 @@ fn an_authority_that_members_could_not_use_is_refused() {
     ] {
         let place = Fixture::new();
         place.sh(CURRENT, &script);
-        let why = place.refusal(now() + days * DAY);
+        let why = place.refusal(now() + days * SECONDS_PER_DAY);
         assert!(why.contains(expected), "{expected}: {why}");
         assert!(!place.path("local").exists());
     }
@@ -291,7 +299,7 @@ fn a_new_ca_that_strict_clients_reject_is_refused_with_a_command_that_fixes_it()
     let store = place.store(&Local);
     store.provide(now()).unwrap();
     place.sh("local/provided/tls.d/pg-1", &format!("{STRICT} tls.crt"));
-    assert_eq!(store.laxity(now()), Ok(None));
+    assert_eq!(store.strictness_warning(now()), Ok(None));
 }
 
 #[test]
@@ -300,7 +308,7 @@ fn such_a_ca_in_use_is_a_warning_and_can_be_replaced_by_a_strict_one() {
     place.sh(CURRENT, &format!("{LAX}; cp ca.crt .."));
     let store = place.store(&Local);
     store.provide(now()).unwrap();
-    let warning = store.laxity(now()).unwrap().unwrap();
+    let warning = store.strictness_warning(now()).unwrap().unwrap();
     assert!(
         warning.ends_with("rotate shop --ca --on local`"),
         "{warning}"
@@ -310,7 +318,9 @@ fn such_a_ca_in_use_is_a_warning_and_can_be_replaced_by_a_strict_one() {
     assert!(store.prepare(Phase::TrustBoth, now()).is_err());
     place.sh(next, &of_team(99, ""));
     store.prepare(Phase::TrustBoth, now()).unwrap();
-    store.record(Phase::TrustBoth, &BTreeSet::new()).unwrap();
+    store
+        .record_progress(Phase::TrustBoth, &BTreeSet::new())
+        .unwrap();
     store.provide(now()).unwrap();
 }
 
@@ -358,11 +368,11 @@ fn an_address_is_a_dns_name_too_unless_the_ca_has_name_constraints() {
 fn a_rollout_renews_what_is_due_where_it_can_sign_and_store() {
     let place = Fixture::provided(&[&Hosts]);
     let store = place.store(&Hosts);
-    let ends = || store.first_end(now()).unwrap().unwrap().1;
+    let ends = || store.earliest_expiry(now()).unwrap().unwrap().1;
     let first = ends();
     let said = |days: i64, can_store| {
         store
-            .renew_if_due(first - days * DAY, can_store)
+            .renew_if_due(first - days * SECONDS_PER_DAY, can_store)
             .unwrap()
             .unwrap_or_default()
     };
@@ -381,7 +391,7 @@ fn a_weak_certificate_that_was_noted_as_good_is_reported_and_replaced() {
     let place = Fixture::provided(&[&Local]);
     let store = place.store(&Local);
     place.sh(CURRENT, "weaken pg-1");
-    let (why, _) = store.ending(now()).unwrap().unwrap();
+    let (why, _) = store.expiry_warning(now()).unwrap().unwrap();
     assert!(why.contains("pg-1 on local is too weak"), "{why}");
     assert_eq!(
         store.to_generate(now()).unwrap(),
@@ -397,5 +407,5 @@ fn a_weak_certificate_that_was_noted_as_good_is_reported_and_replaced() {
             .sh("local/provided/tls.d/pg-1", SHOW)
             .contains("ecdsa-with-SHA256")
     );
-    assert_eq!(store.ending(now()), Ok(None));
+    assert_eq!(store.expiry_warning(now()), Ok(None));
 }

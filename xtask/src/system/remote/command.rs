@@ -1,6 +1,6 @@
 //! Builds the lines that run something on a host as root. Arguments stay single words in both shells.
 
-use lurus_spec::targets::hosts::quoted;
+use lurus_spec::targets::hosts::shell_line;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Root<'h>(pub(crate) &'h str);
@@ -8,7 +8,7 @@ pub(crate) struct Root<'h>(pub(crate) &'h str);
 impl Root<'_> {
     /// A program with its arguments.
     pub(crate) fn run(self, args: &[&str]) -> String {
-        quoted(&["ssh", self.0, &format!("sudo {}", quoted(args))])
+        shell_line(&["ssh", self.0, &format!("sudo {}", shell_line(args))])
     }
 
     /// A shell program, which ends at its first failure. Its input stays free for data.
@@ -32,7 +32,7 @@ mod tests {
         let hostile = "a 'b' \"$(c)\" `d` \\ ! *";
         let line = Root("host").script("# why\nprintf '<%s>' \"$@\"", &[hostile, ""]);
         let doubles = r#"ssh() { sh -c "${2#sudo }"; }"#;
-        let printed = crate::system::remote::ask(&format!("{doubles}\n{line}"));
+        let printed = crate::system::remote::run_query(&format!("{doubles}\n{line}"));
         assert_eq!(printed.unwrap(), format!("<{hostile}><>"));
     }
 }

@@ -19,7 +19,7 @@ const FUNCTIONS: &str = include_str!("processes.sh");
 const RUN_DIR: &str = "LURUS_RUN_DIR";
 
 /// That folder, and a process that removes it when its input closes, which it does however this one ends.
-static RUN: LazyLock<io::Result<(PathBuf, Child)>> = LazyLock::new(|| {
+static RUN_DIR_GUARD: LazyLock<io::Result<(PathBuf, Child)>> = LazyLock::new(|| {
     let mut folder = tempfile::Builder::new();
     folder
         .prefix("lurus.")
@@ -42,7 +42,7 @@ static RUN: LazyLock<io::Result<(PathBuf, Child)>> = LazyLock::new(|| {
 pub(crate) fn shell(script: &str) -> Command {
     let mut shell = environment::sh();
     shell.args(["-c", &format!("{}{script}", environment::PRELUDE)]);
-    if let Ok((folder, _)) = &*RUN {
+    if let Ok((folder, _)) = &*RUN_DIR_GUARD {
         shell.env(RUN_DIR, folder);
     }
     shell
@@ -50,7 +50,7 @@ pub(crate) fn shell(script: &str) -> Command {
 
 /// Replaces this process with a [`shell`], which keeps the connections until it ends.
 pub(crate) fn exec(mut shell: Command) -> io::Error {
-    let input = RUN
+    let input = RUN_DIR_GUARD
         .as_ref()
         .ok()
         .and_then(|(_, cleaner)| cleaner.stdin.as_ref());
@@ -60,11 +60,11 @@ pub(crate) fn exec(mut shell: Command) -> io::Error {
     }
 }
 
-/// Waits for a shell. Ends it with all its descendants, and returns `None`, at the limit or once `goes_on` returns false.
+/// Waits for a shell. Ends it with all its descendants, and returns `None`, at the limit or once `should_continue` returns false.
 pub(crate) fn wait(
     child: &mut Child,
     limit: Duration,
-    mut goes_on: impl FnMut() -> bool,
+    mut should_continue: impl FnMut() -> bool,
 ) -> io::Result<Option<ExitStatus>> {
     let start = Instant::now();
     loop {
@@ -73,7 +73,7 @@ pub(crate) fn wait(
         }
         #[cfg(test)]
         let limit = skipped_limit(child).unwrap_or(limit);
-        if start.elapsed() >= limit || !goes_on() {
+        if start.elapsed() >= limit || !should_continue() {
             shell(&format!("{FUNCTIONS}stop_tree {}", child.id())).status()?;
             child.kill()?;
             child.wait()?;
@@ -88,7 +88,11 @@ pub(crate) fn wait(
 /// Tests do not wait for a deadline: a double that hangs leaves a file, and the time is up.
 #[cfg(test)]
 fn skipped_limit(child: &Child) -> Option<Duration> {
-    let mark = RUN.as_ref().ok()?.0.join(format!("hangs.{}", child.id()));
+    let mark = RUN_DIR_GUARD
+        .as_ref()
+        .ok()?
+        .0
+        .join(format!("hangs.{}", child.id()));
     std::fs::remove_file(mark).ok().map(|()| Duration::ZERO)
 }
 

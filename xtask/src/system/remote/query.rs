@@ -14,7 +14,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 const BUSY_FACTOR: u32 = 5;
 
 /// The pauses before a line is repeated whose connection has failed.
-const RETRIES: [Duration; 2] = [Duration::from_millis(200), Duration::from_secs(1)];
+const RETRY_DELAYS: [Duration; 2] = [Duration::from_millis(200), Duration::from_secs(1)];
 
 /// Errors of ssh that have taken their time already, or that a second try does not change. Failed logins may get this machine banned.
 const PERMANENT_ERRORS: [&str; 6] = [
@@ -28,7 +28,7 @@ const PERMANENT_ERRORS: [&str; 6] = [
 
 /// Runs a line in a shell. Returns what it printed, or the last line that it printed before it failed.
 /// It has to be safe to repeat. An error is never an answer: it may come from ssh.
-pub(crate) fn ask(line: &str) -> Result<String, String> {
+pub(crate) fn run_query(line: &str) -> Result<String, String> {
     match query_with_code(line) {
         (Some(0), out) => Ok(out),
         (_, why) => Err(why),
@@ -37,7 +37,7 @@ pub(crate) fn ask(line: &str) -> Result<String, String> {
 
 /// The same with the exit code; `None` if the line has not run to its end.
 pub(crate) fn query_with_code(line: &str) -> (Option<i32>, String) {
-    let mut pauses = RETRIES.into_iter();
+    let mut retry_delays = RETRY_DELAYS.into_iter();
     let (status, out, error) = loop {
         let (status, out, error) = match run(line, IDLE_TIMEOUT) {
             Ok(ended) => ended,
@@ -46,8 +46,8 @@ pub(crate) fn query_with_code(line: &str) -> (Option<i32>, String) {
         let is_dropped = status.and_then(|status| status.code()) == Some(255)
             && !PERMANENT_ERRORS
                 .iter()
-                .any(|lasting| error.contains(lasting) || out.contains(lasting));
-        match pauses.next().filter(|_| is_dropped) {
+                .any(|permanent| error.contains(permanent) || out.contains(permanent));
+        match retry_delays.next().filter(|_| is_dropped) {
             Some(pause) => thread::sleep(pause),
             None => break (status, out, error),
         }
@@ -76,7 +76,7 @@ fn run(line: &str, longest: Duration) -> io::Result<(Option<ExitStatus>, String,
     let mut command = process::shell(line);
     command.stdin(Stdio::null());
     command.stdout(out.try_clone()?).stderr(error.try_clone()?);
-    let mut silence = IdleTimer::since(Instant::now());
+    let mut silence = IdleTimer::starting_at(Instant::now());
     let status = process::wait(&mut command.spawn()?, longest * BUSY_FACTOR, || {
         let printed = out.metadata().map_or(0, |file| file.len());
         silence.length(printed, Instant::now()) < longest
@@ -92,20 +92,23 @@ fn run(line: &str, longest: Duration) -> io::Result<(Option<ExitStatus>, String,
 
 /// The time since an output has last grown.
 struct IdleTimer {
-    printed: u64,
-    since: Instant,
+    output_length: u64,
+    last_output_at: Instant,
 }
 
 impl IdleTimer {
-    fn since(since: Instant) -> Self {
-        Self { printed: 0, since }
+    fn starting_at(last_output_at: Instant) -> Self {
+        Self {
+            output_length: 0,
+            last_output_at,
+        }
     }
 
     fn length(&mut self, printed: u64, now: Instant) -> Duration {
-        if printed > self.printed {
-            (self.printed, self.since) = (printed, now);
+        if printed > self.output_length {
+            (self.output_length, self.last_output_at) = (printed, now);
         }
-        now - self.since
+        now - self.last_output_at
     }
 }
 
@@ -116,7 +119,7 @@ mod tests {
     #[test]
     fn a_slow_answer_is_not_silence() {
         let start = Instant::now();
-        let mut silence = IdleTimer::since(start);
+        let mut silence = IdleTimer::starting_at(start);
         let lengths = [(0, 50), (10, 55), (10, 100), (20, 110), (20, 171)]
             .map(|(printed, second)| silence.length(printed, start + Duration::from_secs(second)));
         assert_eq!(lengths.map(|length| length.as_secs()), [50, 0, 45, 0, 61]);
@@ -124,17 +127,17 @@ mod tests {
 
     #[test]
     fn a_line_answers_or_says_why_not() {
-        assert_eq!(ask("echo one; echo two >&2").unwrap(), "one\n");
-        assert_eq!(ask("echo one; exit 3").unwrap_err(), "one");
-        let why = ask("echo one; echo two >&2; exit 3").unwrap_err();
+        assert_eq!(run_query("echo one; echo two >&2").unwrap(), "one\n");
+        assert_eq!(run_query("echo one; exit 3").unwrap_err(), "one");
+        let why = run_query("echo one; echo two >&2; exit 3").unwrap_err();
         assert_eq!(why, "two");
-        assert!(ask("exit 3").unwrap_err().contains("exit status: 3"));
+        assert!(run_query("exit 3").unwrap_err().contains("exit status: 3"));
     }
 
     #[test]
     fn a_dropped_login_is_repeated_and_a_denied_one_is_not() {
         let fails_once = |why: &str| {
-            ask(&format!(
+            run_query(&format!(
                 "if mkdir \"$LURUS_RUN_DIR/{why}\"; then echo {why} >&2; exit 255; fi"
             ))
         };

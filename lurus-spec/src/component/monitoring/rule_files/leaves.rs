@@ -15,7 +15,7 @@ impl Nested for RuleFile {
         let file = CustomRules::read(self);
         leaves.key(&file.stem);
         for group in &file.groups {
-            leaves.within("group", &|leaves| group.leaves(leaves));
+            leaves.add_nested("group", &|leaves| group.leaves(leaves));
         }
     }
 }
@@ -30,14 +30,14 @@ impl Nested for CustomRuleGroup {
             labels,
             rules,
         } = self;
-        leaves.at(&name.origin);
+        leaves.set_origin(&name.origin);
         leaves.name(&name.value);
         add_time(leaves, "interval", interval.as_ref());
         add_time(leaves, "query_offset", query_offset.as_ref());
         leaves.optional("limit", limit);
         add_texts(leaves, "labels", labels);
         for rule in rules {
-            leaves.within("rule", &|leaves| rule.leaves(leaves));
+            leaves.add_nested("rule", &|leaves| rule.leaves(leaves));
         }
     }
 }
@@ -48,16 +48,16 @@ impl Nested for CustomRule {
             kind,
             name,
             expression,
-            hold,
+            for_duration,
             keep_firing,
             labels,
             annotations,
         } = self;
-        leaves.at(&name.origin);
+        leaves.set_origin(&name.origin);
         leaves.key(&name.value);
         leaves.value("", kind);
         leaves.value_at("expr", &expression.text, &expression.origin);
-        add_time(leaves, "for", hold.as_ref());
+        add_time(leaves, "for", for_duration.as_ref());
         leaves.optional("keep_firing_for", keep_firing);
         add_texts(leaves, "labels", labels);
         add_texts(leaves, "annotations", annotations);

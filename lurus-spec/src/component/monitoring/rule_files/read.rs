@@ -11,16 +11,16 @@ use crate::report::{Code, Diagnostic, Lines};
 use crate::yaml::read::{Spanned, Value, read as read_yaml};
 
 /// The code for mistakes in the form of a rule file.
-const FORM: Code = Code::new("L1106");
+const FORMAT_ERROR_CODE: Code = Code::new("L1106");
 
 /// The folder in which the build looks for rule files.
-const FOLDER: &str = "spec/rules/";
+const RULES_DIR: &str = "spec/rules/";
 
 /// The extensions of rule files, in upper or lower case.
-const ENDINGS: [&str; 3] = ["yml", "yaml", "rules"];
+const RULE_FILE_EXTENSIONS: [&str; 3] = ["yml", "yaml", "rules"];
 
 /// The keys of each table: `model/rulefmt/rulefmt.go` of [`promql::RELEASE`].
-const OF_GROUP: &[&str] = &[
+const GROUP_KEYS: &[&str] = &[
     "name",
     "interval",
     "query_offset",
@@ -28,7 +28,7 @@ const OF_GROUP: &[&str] = &[
     "labels",
     "rules",
 ];
-const OF_ALERT: &[&str] = &[
+const ALERT_KEYS: &[&str] = &[
     "alert",
     "expr",
     "for",
@@ -36,8 +36,8 @@ const OF_ALERT: &[&str] = &[
     "labels",
     "annotations",
 ];
-const OF_RECORDING: &[&str] = &["record", "expr", "labels"];
-const OF_RULE: &[&str] = &[
+const RECORDING_KEYS: &[&str] = &["record", "expr", "labels"];
+const RULE_KEYS: &[&str] = &[
     "alert",
     "record",
     "expr",
@@ -48,11 +48,12 @@ const OF_RULE: &[&str] = &[
 ];
 
 pub(super) fn read(file: &RuleFile) -> CustomRules {
-    if file.path.starts_with(FOLDER) && !has_ending(&file.path) {
+    if file.path.starts_with(RULES_DIR) && !has_rule_extension(&file.path) {
         let title = format!("{} is ignored", file.path);
-        let rename = format!("rename it so that it ends with `.yml`, or move it out of {FOLDER}");
+        let rename =
+            format!("rename it so that it ends with `.yml`, or move it out of {RULES_DIR}");
         let place = Lines::of(&file.path, "").origin(0);
-        let finding = Diagnostic::warning(FORM, title).primary(place, "");
+        let finding = Diagnostic::warning(FORMAT_ERROR_CODE, title).primary(place, "");
         return CustomRules {
             stem: String::new(),
             groups: Vec::new(),
@@ -75,20 +76,20 @@ pub(super) fn read(file: &RuleFile) -> CustomRules {
     }
     let groups = match read_yaml(&file.text) {
         Ok(document) => {
-            if let Some(next) = document.next {
+            if let Some(next) = document.next_document {
                 let why = "the rules after this `---` would never be evaluated";
-                let finding = Diagnostic::warning(FORM, why)
+                let finding = Diagnostic::warning(FORMAT_ERROR_CODE, why)
                     .primary(reader.lines.origin(next), "a second document begins here")
                     .help("remove this line and the second `groups:`");
                 reader.errors.push(finding);
             }
             // A file with only comments has no rules yet.
-            document.root.map_or_default(|root| reader.file(&root))
+            document.root.map_or_default(|root| reader.read_file(&root))
         }
         Err(error) => {
             let why = format!("{} is not valid YAML: {}", file.path, error.why);
             let place = reader.lines.origin(error.at);
-            let finding = Diagnostic::error(FORM, why).primary(place, "");
+            let finding = Diagnostic::error(FORMAT_ERROR_CODE, why).primary(place, "");
             reader.errors.push(finding);
             Vec::new()
         }
@@ -110,16 +111,16 @@ pub(super) fn read(file: &RuleFile) -> CustomRules {
 
 /// The name of the generated copy: the path below `spec/rules/`, with `.` between folders and without the extension.
 fn stem(path: &str) -> String {
-    let below = path.strip_prefix(FOLDER);
+    let below = path.strip_prefix(RULES_DIR);
     let name = below.unwrap_or_else(|| path.rsplit('/').next().unwrap_or(path));
-    let ending = name.rsplit_once('.').filter(|_| has_ending(name));
-    ending.map_or(name, |(stem, _)| stem).replace('/', ".")
+    let extension = name.rsplit_once('.').filter(|_| has_rule_extension(name));
+    extension.map_or(name, |(stem, _)| stem).replace('/', ".")
 }
 
-fn has_ending(path: &str) -> bool {
-    let ending = path.rsplit_once('.').map_or("", |(_, ending)| ending);
-    let mut endings = ENDINGS.iter();
-    endings.any(|known| known.eq_ignore_ascii_case(ending))
+fn has_rule_extension(path: &str) -> bool {
+    let extension = path.rsplit_once('.').map_or("", |(_, extension)| extension);
+    let mut extensions = RULE_FILE_EXTENSIONS.iter();
+    extensions.any(|known| known.eq_ignore_ascii_case(extension))
 }
 
 struct Reader<'f> {
@@ -131,7 +132,7 @@ struct Reader<'f> {
 /// The keys and values of a parsed table.
 struct Table<'w> {
     /// The position where it begins.
-    at: usize,
+    offset: usize,
     entries: &'w [(Spanned, Spanned)],
 }
 
@@ -148,34 +149,34 @@ impl<'w> Table<'w> {
 impl Reader<'_> {
     /// Records a mistake at a position.
     fn report_error(&mut self, at: usize, why: impl Into<String>, help: impl Into<String>) {
-        let finding = Diagnostic::error(FORM, why).primary(self.lines.origin(at), "");
+        let finding = Diagnostic::error(FORMAT_ERROR_CODE, why).primary(self.lines.origin(at), "");
         self.errors.push(finding.help(help));
     }
 
     /// Notes a part that releases before this one refuse.
-    fn newer(&mut self, at: usize, name: String, since: &'static str) {
+    fn require_release(&mut self, offset: usize, name: String, since: &'static str) {
         let (since, until) = (Some(since), None);
         self.features.push(Located {
             value: Feature {
-                at,
+                offset,
                 name,
                 since,
                 until,
             },
-            origin: self.lines.origin(at),
+            origin: self.lines.origin(offset),
         });
     }
 
-    fn file(&mut self, root: &Spanned) -> Vec<CustomRuleGroup> {
-        let Some(table) = self.table(root, "a rule file", &["groups"]) else {
+    fn read_file(&mut self, root: &Spanned) -> Vec<CustomRuleGroup> {
+        let Some(table) = self.read_table(root, "a rule file", &["groups"]) else {
             return Vec::new();
         };
         let Some(groups) = table.find("groups") else {
             return Vec::new();
         };
         let mut read: Vec<CustomRuleGroup> = Vec::new();
-        for item in self.list(groups, "`groups`") {
-            let Some(group) = self.group(item) else {
+        for item in self.read_list(groups, "`groups`") {
+            let Some(group) = self.read_group(item) else {
                 continue;
             };
             let name = &group.name.value;
@@ -189,24 +190,24 @@ impl Reader<'_> {
         read
     }
 
-    fn group(&mut self, item: &Spanned) -> Option<CustomRuleGroup> {
-        let table = self.table(item, "a group", OF_GROUP)?;
-        let name = self.needed(&table, "name", "the group");
-        let name = name.and_then(|name| self.name(name, "a group"));
+    fn read_group(&mut self, item: &Spanned) -> Option<CustomRuleGroup> {
+        let table = self.read_table(item, "a group", GROUP_KEYS)?;
+        let name = self.required_value(&table, "name", "the group");
+        let name = name.and_then(|name| self.read_name(name, "a group"));
         let interval = table
             .find("interval")
-            .and_then(|value| self.time(value, "interval"));
+            .and_then(|value| self.read_duration(value, "interval"));
         // An interval of 0 means the collector's own.
         let interval = interval.filter(|time| time.value != Duration::millis(0));
         for (key, since) in [("query_offset", "2.53"), ("labels", "3.0")] {
             if let Some(value) = table.find(key) {
-                self.newer(value.source.start, format!("`{key}` of a group"), since);
+                self.require_release(value.source.start, format!("`{key}` of a group"), since);
             }
         }
         let query_offset = table
             .find("query_offset")
-            .and_then(|value| self.time(value, "query_offset"));
-        let labels = self.texts(&table, "labels", false);
+            .and_then(|value| self.read_duration(value, "query_offset"));
+        let labels = self.read_string_map(&table, "labels", false);
         let limit = table.find("limit").and_then(|value| {
             let number = value.text().and_then(parse_integer);
             if number.is_none() {
@@ -220,10 +221,10 @@ impl Reader<'_> {
             number
         });
         let rules = table.find("rules");
-        let rules = rules.map_or_default(|rules| self.list(rules, "`rules`"));
+        let rules = rules.map_or_default(|rules| self.read_list(rules, "`rules`"));
         let rules = rules
             .into_iter()
-            .filter_map(|rule| self.rule(rule))
+            .filter_map(|rule| self.read_rule(rule))
             .collect();
         Some(CustomRuleGroup {
             name: name?,
@@ -235,65 +236,69 @@ impl Reader<'_> {
         })
     }
 
-    fn rule(&mut self, item: &Spanned) -> Option<CustomRule> {
-        let at = item.source.start;
+    fn read_rule(&mut self, item: &Spanned) -> Option<CustomRule> {
+        let offset = item.source.start;
         let Value::Map(entries) = &item.value else {
             let help = "write `- alert: …` with `expr: …` below it";
-            self.report_error(at, "a rule must be a mapping", help);
+            self.report_error(offset, "a rule must be a mapping", help);
             return None;
         };
         let has = |key: &str| {
-            let says = |value: &Spanned| !value.is_null() && value.text() != Some("");
+            let has_content = |value: &Spanned| !value.is_null() && value.text() != Some("");
             let mut entries = entries.iter();
-            entries.any(|(other, value)| other.text() == Some(key) && says(value))
+            entries.any(|(other, value)| other.text() == Some(key) && has_content(value))
         };
         let (kind, what, key, keys) = match (has("alert"), has("record")) {
-            (true, false) => (CustomRuleKind::Alert, "an alert", "alert", OF_ALERT),
+            (true, false) => (CustomRuleKind::Alert, "an alert", "alert", ALERT_KEYS),
             (false, true) => (
                 CustomRuleKind::Recording,
                 "a recording rule",
                 "record",
-                OF_RECORDING,
+                RECORDING_KEYS,
             ),
             (true, true) => {
                 let why = "a rule cannot have both `alert` and `record`";
-                self.report_error(at, why, "split it into two rules");
+                self.report_error(offset, why, "split it into two rules");
                 return None;
             }
             (false, false) => {
-                self.unknown(entries.iter(), "a rule", OF_RULE);
+                self.report_unknown_key(entries.iter(), "a rule", RULE_KEYS);
                 let help = "write `alert: …` or `record: …` with a name";
-                self.report_error(at, "this rule has neither `alert` nor `record`", help);
+                self.report_error(offset, "this rule has neither `alert` nor `record`", help);
                 return None;
             }
         };
         let is_recording = kind == CustomRuleKind::Recording;
         // A key of the other kind of rule is allowed if its value is empty.
-        let said = entries.iter().filter(|(key, value)| {
+        let set_entries = entries.iter().filter(|(key, value)| {
             let key = key.text().unwrap_or_default();
-            !(is_empty(value) && (is_recording || key == "record") && OF_RULE.contains(&key))
+            !(is_empty(value) && (is_recording || key == "record") && RULE_KEYS.contains(&key))
         });
-        self.unknown(said, what, keys);
-        let table = Table { at, entries };
-        let name = self.needed(&table, key, "the rule");
-        let name = name.and_then(|name| self.name(name, key));
-        let expression = self.needed(&table, "expr", "the rule");
-        let expression = expression.and_then(|value| self.text(value, "`expr`"));
-        let mut time = |key: &str| table.find(key).and_then(|value| self.time(value, key));
-        let (hold, keep_firing) = match kind {
+        self.report_unknown_key(set_entries, what, keys);
+        let table = Table { offset, entries };
+        let name = self.required_value(&table, key, "the rule");
+        let name = name.and_then(|name| self.read_name(name, key));
+        let expression = self.required_value(&table, "expr", "the rule");
+        let expression = expression.and_then(|value| self.read_text(value, "`expr`"));
+        let mut time = |key: &str| {
+            table
+                .find(key)
+                .and_then(|value| self.read_duration(value, key))
+        };
+        let (for_duration, keep_firing) = match kind {
             CustomRuleKind::Alert => (time("for"), time("keep_firing_for")),
             CustomRuleKind::Recording => (None, None),
         };
         // Only the texts of alerts are templates.
-        let labels = self.texts(&table, "labels", !is_recording);
-        let annotations = self.texts(&table, "annotations", !is_recording);
+        let labels = self.read_string_map(&table, "labels", !is_recording);
+        let annotations = self.read_string_map(&table, "annotations", !is_recording);
         let name = name?;
         if is_recording && !is_legacy_name(&name.value, "_:") {
-            self.newer(at, format!("series such as `{}`", name.value), "3.2");
+            self.require_release(offset, format!("series such as `{}`", name.value), "3.2");
         }
         if is_recording && name.value.contains(['{', '}']) {
             let title = format!("`{}` is not a valid series name", name.value);
-            let finding = Diagnostic::error(FORM, title)
+            let finding = Diagnostic::error(FORMAT_ERROR_CODE, title)
                 .primary(name.origin.clone(), "a name cannot contain braces")
                 .help("write one such as `job:http_requests:rate5m`, and labels under `labels:`");
             self.errors.push(finding);
@@ -302,14 +307,14 @@ impl Reader<'_> {
             kind,
             name,
             expression: expression?,
-            hold,
+            for_duration,
             keep_firing: keep_firing.map(|time| time.value),
             labels,
             annotations,
         })
     }
 
-    fn texts(
+    fn read_string_map(
         &mut self,
         table: &Table<'_>,
         key: &str,
@@ -327,27 +332,27 @@ impl Reader<'_> {
         let mut texts = Vec::new();
         for (name, text) in entries {
             let at = name.source.start;
-            let Some(name) = self.name(name, key) else {
+            let Some(name) = self.read_name(name, key) else {
                 continue;
             };
             if !is_legacy_name(&name.value, "_") {
-                self.newer(at, format!("names such as `{}`", name.value), "3.0");
+                self.require_release(at, format!("names such as `{}`", name.value), "3.0");
             }
             // Annotations do not reserve this name.
             if key == "labels" && name.value == "__name__" {
                 let title = "a label cannot be called `__name__`";
-                let finding = Diagnostic::error(FORM, title)
+                let finding = Diagnostic::error(FORMAT_ERROR_CODE, title)
                     .primary(name.origin.clone(), "this is the name of the series")
                     .help("write another one, such as `severity`");
                 self.errors.push(finding);
             }
-            let Some(text) = self.text(text, &format!("`{}`", name.value)) else {
+            let Some(text) = self.read_text(text, &format!("`{}`", name.value)) else {
                 continue;
             };
             if are_templates && let Err(error) = template::check_template(&text.text) {
                 let title = format!("`{}` is not a valid template: {}", name.value, error.reason);
-                let finding = Diagnostic::error(FORM, title)
-                    .primary(text.place(error.at), "")
+                let finding = Diagnostic::error(FORMAT_ERROR_CODE, title)
+                    .primary(text.place(error.offset), "")
                     .help(error.help);
                 self.errors.push(finding);
             }
@@ -357,18 +362,23 @@ impl Reader<'_> {
     }
 
     /// Returns the table after checking its keys against the allowed ones.
-    fn table<'w>(&mut self, item: &'w Spanned, what: &str, keys: &[&str]) -> Option<Table<'w>> {
-        let at = item.source.start;
+    fn read_table<'w>(
+        &mut self,
+        item: &'w Spanned,
+        what: &str,
+        keys: &[&str],
+    ) -> Option<Table<'w>> {
+        let offset = item.source.start;
         let Value::Map(entries) = &item.value else {
             let help = format!("write `{}: …`", keys[0]);
-            self.report_error(at, format!("{what} must be a mapping"), help);
+            self.report_error(offset, format!("{what} must be a mapping"), help);
             return None;
         };
-        self.unknown(entries.iter(), what, keys);
-        Some(Table { at, entries })
+        self.report_unknown_key(entries.iter(), what, keys);
+        Some(Table { offset, entries })
     }
 
-    fn unknown<'w>(
+    fn report_unknown_key<'w>(
         &mut self,
         entries: impl Iterator<Item = &'w (Spanned, Spanned)>,
         what: &str,
@@ -386,17 +396,22 @@ impl Reader<'_> {
         }
     }
 
-    fn needed<'w>(&mut self, table: &Table<'w>, key: &str, what: &str) -> Option<&'w Spanned> {
+    fn required_value<'w>(
+        &mut self,
+        table: &Table<'w>,
+        key: &str,
+        what: &str,
+    ) -> Option<&'w Spanned> {
         let found = table.find(key);
         if found.is_none() {
             let help = format!("write `{key}: …`");
-            self.report_error(table.at, format!("{what} has no `{key}`"), help);
+            self.report_error(table.offset, format!("{what} has no `{key}`"), help);
         }
         found
     }
 
     /// The items of a list. Items with only a dash are skipped.
-    fn list<'w>(&mut self, value: &'w Spanned, what: &str) -> Vec<&'w Spanned> {
+    fn read_list<'w>(&mut self, value: &'w Spanned, what: &str) -> Vec<&'w Spanned> {
         match &value.value {
             Value::Seq(items) => items.iter().filter(|item| !item.is_null()).collect(),
             Value::Text(_) | Value::Map(_) => {
@@ -407,9 +422,9 @@ impl Reader<'_> {
         }
     }
 
-    fn name(&mut self, value: &Spanned, what: &str) -> Option<Located<String>> {
+    fn read_name(&mut self, value: &Spanned, what: &str) -> Option<Located<String>> {
         let origin = self.lines.origin(value.source.start);
-        let name = self.text(value, &format!("the name in `{what}`"))?;
+        let name = self.read_text(value, &format!("the name in `{what}`"))?;
         if name.text.is_empty() {
             let why = format!("the name in `{what}` is empty");
             self.report_error(value.source.start, why, "write a name");
@@ -421,12 +436,12 @@ impl Reader<'_> {
         })
     }
 
-    fn time(&mut self, value: &Spanned, key: &str) -> Option<Located<Duration>> {
+    fn read_duration(&mut self, value: &Spanned, key: &str) -> Option<Located<Duration>> {
         let text = value.text().unwrap_or_default();
         // 0 is the only duration that needs no unit.
         let read = match text {
             "0" => Ok(Duration::millis(0)),
-            _ => promql::duration(text, value.source.start),
+            _ => promql::parse_duration(text, value.source.start),
         };
         match read {
             Ok(time) => Some(Located {
@@ -435,13 +450,13 @@ impl Reader<'_> {
             }),
             Err(error) => {
                 let help = format!("write `{key}: 5m`");
-                self.report_error(error.at, format!("`{key}` is not a duration"), help);
+                self.report_error(error.offset, format!("`{key}` is not a duration"), help);
                 None
             }
         }
     }
 
-    fn text(&mut self, value: &Spanned, what: &str) -> Option<LocatedText> {
+    fn read_text(&mut self, value: &Spanned, what: &str) -> Option<LocatedText> {
         let at = value.source.start;
         let Some(text) = value.text() else {
             let help = "write a string, in quotes if it contains YAML special characters";
@@ -478,8 +493,9 @@ fn is_legacy_name(name: &str, signs: &str) -> bool {
 fn is_empty(value: &Spanned) -> bool {
     match &value.value {
         Value::Text(scalar) => {
-            let is_no_time =
-                |text| promql::duration(text, 0).is_ok_and(|time| time == Duration::millis(0));
+            let is_no_time = |text| {
+                promql::parse_duration(text, 0).is_ok_and(|time| time == Duration::millis(0))
+            };
             value.is_null() || matches!(&*scalar.text, "" | "0") || is_no_time(&scalar.text)
         }
         Value::Seq(_) => false,

@@ -22,7 +22,7 @@ const GO_FUNCTIONS: &[&str] = &[
 ];
 
 /// The functions that Prometheus adds: `template/template.go` of [`crate::promql::RELEASE`].
-const PROMETHEUS: &[&str] = &[
+const PROMETHEUS_FUNCTIONS: &[&str] = &[
     "args",
     "externalURL",
     "first",
@@ -62,18 +62,22 @@ const KEYWORDS: &[&str] = &[
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct TemplateError {
     /// The position, as a byte offset.
-    pub(super) at: usize,
+    pub(super) offset: usize,
     pub(super) reason: String,
     pub(super) help: String,
 }
 
 fn error<T>(
-    at: usize,
+    offset: usize,
     reason: impl Into<String>,
     help: impl Into<String>,
 ) -> Result<T, TemplateError> {
     let (reason, help) = (reason.into(), help.into());
-    Err(TemplateError { at, reason, help })
+    Err(TemplateError {
+        offset,
+        reason,
+        help,
+    })
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,7 +86,7 @@ enum Token<'t> {
     /// A keyword of [`KEYWORDS`].
     Keyword(&'t str),
     /// The name of a function.
-    Word(&'t str),
+    Identifier(&'t str),
     /// A variable, without its `$`.
     Variable(&'t str),
     /// `.name`
@@ -99,12 +103,12 @@ enum Token<'t> {
 
 /// A block whose `{{ end }}` has not been found yet.
 struct Block<'t> {
-    at: usize,
-    word: &'t str,
+    offset: usize,
+    keyword: &'t str,
     /// Its `{{ else }}` was found.
-    is_divided: bool,
+    has_else: bool,
     /// The variables outside of it.
-    outside: Vec<&'t str>,
+    outer_variables: Vec<&'t str>,
 }
 
 pub(super) fn check_template(text: &str) -> Result<(), TemplateError> {
@@ -114,52 +118,54 @@ pub(super) fn check_template(text: &str) -> Result<(), TemplateError> {
     while let Some(begin) = text[at..].find("{{").map(|found| at + found) {
         let (tokens, end) = Lexer {
             text,
-            at: begin + 2,
+            offset: begin + 2,
         }
-        .action(begin)?;
+        .lex_action(begin)?;
         at = end;
         let mut action = Action {
             tokens: &tokens,
             variables: &mut variables,
         };
         action.skip();
-        let Token::Keyword(word) = action.peek() else {
+        let Token::Keyword(keyword) = action.peek() else {
             // A comment has no tokens at all.
             if !tokens.is_empty() {
-                action.pipeline("{{ }}", Token::End)?;
+                action.parse_pipeline("{{ }}", Token::End)?;
             }
             continue;
         };
-        let place = action.at();
+        let place = action.offset();
         action.next();
         let outside = action.variables.clone();
         let mut begins = |variables: &mut Vec<&str>, is_apart: bool| {
             if is_apart {
                 variables.truncate(1);
             }
-            let (at, is_divided) = (begin, false);
+            let (at, has_else) = (begin, false);
             open.push(Block {
-                at,
-                word,
-                is_divided,
-                outside: outside.clone(),
+                offset: at,
+                keyword,
+                has_else,
+                outer_variables: outside.clone(),
             });
         };
-        match word {
+        match keyword {
             "if" | "with" | "range" => {
-                action.pipeline(word, Token::End)?;
+                action.parse_pipeline(keyword, Token::End)?;
                 begins(action.variables, false);
             }
             "define" | "block" | "template" => {
-                action.name(word)?;
-                if word == "block" || (word == "template" && action.after_space() != Token::End) {
-                    action.pipeline(word, Token::End)?;
+                action.parse_template_name(keyword)?;
+                if keyword == "block"
+                    || (keyword == "template" && action.after_space() != Token::End)
+                {
+                    action.parse_pipeline(keyword, Token::End)?;
                 }
-                if word != "template" {
+                if keyword != "template" {
                     begins(action.variables, true);
                 }
-                if word == "define" {
-                    action.ends(word)?;
+                if keyword == "define" {
+                    action.expect_end(keyword)?;
                     if open.len() > 1 {
                         return error(
                             place,
@@ -170,38 +176,38 @@ pub(super) fn check_template(text: &str) -> Result<(), TemplateError> {
                 }
             }
             "break" | "continue" => {
-                action.ends(word)?;
-                let apart = |block: &&Block<'_>| !matches!(block.word, "define" | "block");
+                action.expect_end(keyword)?;
+                let apart = |block: &&Block<'_>| !matches!(block.keyword, "define" | "block");
                 let mut around = open.iter().rev().take_while(apart);
-                if !around.any(|block| block.word == "range" && !block.is_divided) {
-                    let why = format!("`{{{{ {word} }}}}` is outside a `range`");
+                if !around.any(|block| block.keyword == "range" && !block.has_else) {
+                    let why = format!("`{{{{ {keyword} }}}}` is outside a `range`");
                     return error(begin, why, "remove it");
                 }
             }
             _ => {
                 let Some(block) = open.last_mut() else {
-                    let why = format!("`{{{{ {word} }}}}` has no block to close");
+                    let why = format!("`{{{{ {keyword} }}}}` has no block to close");
                     return error(begin, why, "remove it");
                 };
-                if word == "end" {
-                    action.ends(word)?;
-                    *action.variables = std::mem::take(&mut block.outside);
+                if keyword == "end" {
+                    action.expect_end(keyword)?;
+                    *action.variables = std::mem::take(&mut block.outer_variables);
                     open.pop();
                     continue;
                 }
-                if block.is_divided || matches!(block.word, "define" | "block") {
-                    let why = format!("this `else` has no matching `{}`", block.word);
+                if block.has_else || matches!(block.keyword, "define" | "block") {
+                    let why = format!("this `else` has no matching `{}`", block.keyword);
                     return error(begin, why, "remove it, or write `{{ end }}` before it");
                 }
                 match action.after_space() {
-                    Token::Keyword(again @ ("if" | "with")) if again == block.word => {
+                    Token::Keyword(again @ ("if" | "with")) if again == block.keyword => {
                         action.next();
-                        action.pipeline(again, Token::End)?;
+                        action.parse_pipeline(again, Token::End)?;
                     }
                     Token::Keyword(again @ ("if" | "with")) => {
                         let why = format!(
                             "`{{{{ else {again} … }}}}` has no matching `{}`",
-                            block.word
+                            block.keyword
                         );
                         let help = format!(
                             "write `{{{{ else }}}}{{{{ {again} … }}}}`, and one more `{{{{ end }}}}`"
@@ -209,8 +215,8 @@ pub(super) fn check_template(text: &str) -> Result<(), TemplateError> {
                         return error(begin, why, help);
                     }
                     _ => {
-                        action.ends(word)?;
-                        block.is_divided = true;
+                        action.expect_end(keyword)?;
+                        block.has_else = true;
                     }
                 }
             }
@@ -219,8 +225,8 @@ pub(super) fn check_template(text: &str) -> Result<(), TemplateError> {
     match open.pop() {
         None => Ok(()),
         Some(block) => {
-            let why = format!("`{{{{ {} … }}}}` is never closed", block.word);
-            error(block.at, why, "write `{{ end }}` after it")
+            let why = format!("`{{{{ {} … }}}}` is never closed", block.keyword);
+            error(block.offset, why, "write `{{ end }}` after it")
         }
     }
 }
@@ -236,7 +242,7 @@ impl<'t> Action<'_, 't> {
         self.tokens.first().map_or(Token::End, |(_, token)| *token)
     }
 
-    fn at(&self) -> usize {
+    fn offset(&self) -> usize {
         self.tokens.first().map_or(0, |(at, _)| *at)
     }
 
@@ -270,11 +276,15 @@ impl<'t> Action<'_, 't> {
             _ => "this".to_owned(),
         };
         let why = format!("{what} is not allowed here, in `{context}`");
-        error(self.at(), why, "write it as in `{{ $labels.instance }}`")
+        error(
+            self.offset(),
+            why,
+            "write it as in `{{ $labels.instance }}`",
+        )
     }
 
     /// Nothing else may follow in the action.
-    fn ends(&mut self, context: &str) -> Result<(), TemplateError> {
+    fn expect_end(&mut self, context: &str) -> Result<(), TemplateError> {
         match self.after_space() {
             Token::End => Ok(()),
             _ => self.unexpected(context),
@@ -282,7 +292,7 @@ impl<'t> Action<'_, 't> {
     }
 
     /// The name of another template, in quotes.
-    fn name(&mut self, context: &str) -> Result<(), TemplateError> {
+    fn parse_template_name(&mut self, context: &str) -> Result<(), TemplateError> {
         match self.after_space() {
             Token::Value => {
                 self.next();
@@ -293,7 +303,7 @@ impl<'t> Action<'_, 't> {
     }
 
     /// Commands between `|`, with variables that take the result.
-    fn pipeline(&mut self, context: &str, end: Token<'t>) -> Result<(), TemplateError> {
+    fn parse_pipeline(&mut self, context: &str, end: Token<'t>) -> Result<(), TemplateError> {
         let mut declared = 0;
         while let Token::Variable(name) = self.after_space() {
             let mark = self.tokens;
@@ -317,7 +327,7 @@ impl<'t> Action<'_, 't> {
                 if commands == 0 {
                     let why = format!("`{context}` has no value");
                     return error(
-                        self.at(),
+                        self.offset(),
                         why,
                         "write one, such as `$value`, or leave it out",
                     );
@@ -328,23 +338,23 @@ impl<'t> Action<'_, 't> {
             if commands > 0 && self.peek() == Token::Value {
                 let why = "only a function can follow `|`";
                 return error(
-                    self.at(),
+                    self.offset(),
                     why,
                     "write a function after `|`, such as `humanize`",
                 );
             }
-            self.command(context)?;
+            self.parse_command(context)?;
             commands += 1;
         }
     }
 
     /// A function or a value, with its arguments.
-    fn command(&mut self, context: &str) -> Result<(), TemplateError> {
+    fn parse_command(&mut self, context: &str) -> Result<(), TemplateError> {
         let mut operands = 0;
         loop {
             let at = {
                 self.skip();
-                self.at()
+                self.offset()
             };
             let token = self.peek();
             match token {
@@ -366,8 +376,8 @@ impl<'t> Action<'_, 't> {
                     }
                     self.next();
                 }
-                Token::Word(word) => {
-                    let mut known = [GO_FUNCTIONS, PROMETHEUS].concat();
+                Token::Identifier(word) => {
+                    let mut known = [GO_FUNCTIONS, PROMETHEUS_FUNCTIONS].concat();
                     if !known.contains(&word) {
                         known.sort_unstable();
                         let otherwise = "write a string in quotes, and a label as `$labels.name`";
@@ -378,7 +388,7 @@ impl<'t> Action<'_, 't> {
                 }
                 Token::Punctuation('(') => {
                     self.next();
-                    self.pipeline("( )", Token::Punctuation(')'))?;
+                    self.parse_pipeline("( )", Token::Punctuation(')'))?;
                 }
                 _ if operands == 0 => return self.unexpected(context),
                 // A space before the end, or before `|`.
@@ -388,7 +398,7 @@ impl<'t> Action<'_, 't> {
             while self.peek() == Token::Field {
                 if token == Token::Value {
                     return error(
-                        self.at(),
+                        self.offset(),
                         "a value has no fields",
                         "write a label as `$labels.name`",
                     );
@@ -410,16 +420,16 @@ impl<'t> Action<'_, 't> {
 
 struct Lexer<'t> {
     text: &'t str,
-    at: usize,
+    offset: usize,
 }
 
 impl<'t> Lexer<'t> {
     fn rest(&self) -> &'t str {
-        &self.text[self.at..]
+        &self.text[self.offset..]
     }
 
     /// The length of the action's end here: `}}`, or ` -}}`, which also removes the space behind it.
-    fn end(&self) -> Option<usize> {
+    fn action_end_len(&self) -> Option<usize> {
         let trimmed = self.rest().strip_prefix(is_space);
         match trimmed {
             Some(rest) if rest.starts_with("-}}") => Some(4),
@@ -428,24 +438,27 @@ impl<'t> Lexer<'t> {
     }
 
     /// The tokens of the action that begins with `{{` before this place, and the position behind it. A comment has none.
-    fn action(mut self, begin: usize) -> Result<(Vec<(usize, Token<'t>)>, usize), TemplateError> {
+    fn lex_action(
+        mut self,
+        begin: usize,
+    ) -> Result<(Vec<(usize, Token<'t>)>, usize), TemplateError> {
         let never = || {
             let help = "write it as in `{{ $labels.instance }}`";
             error(begin, "unclosed action: `}}` is missing", help)
         };
         let mut rest = self.rest().chars();
         if rest.next() == Some('-') && rest.next().is_some_and(is_space) {
-            self.at += 2;
+            self.offset += 2;
         }
         if self.rest().starts_with("/*") {
             let Some(length) = self.rest().find("*/") else {
                 return never();
             };
-            self.at += length + 2;
-            return match self.end() {
-                Some(length) => Ok((Vec::new(), self.at + length)),
+            self.offset += length + 2;
+            return match self.action_end_len() {
+                Some(length) => Ok((Vec::new(), self.offset + length)),
                 None => error(
-                    self.at,
+                    self.offset,
                     "a comment must end right before `}}`",
                     "write `*/}}`",
                 ),
@@ -454,8 +467,8 @@ impl<'t> Lexer<'t> {
         let mut tokens = Vec::new();
         let mut depth = Vec::new();
         loop {
-            let at = self.at;
-            if let Some(length) = self.end() {
+            let at = self.offset;
+            if let Some(length) = self.action_end_len() {
                 if let Some(at) = depth.pop() {
                     return error(at, "this bracket is never closed", "write `)` before `}}`");
                 }
@@ -468,7 +481,7 @@ impl<'t> Lexer<'t> {
             if self.rest().starts_with("{{") {
                 return never();
             }
-            let token = self.token(next)?;
+            let token = self.next_token(next)?;
             match token {
                 Token::Punctuation('(') => depth.push(at),
                 Token::Punctuation(')') if depth.pop().is_none() => {
@@ -480,9 +493,9 @@ impl<'t> Lexer<'t> {
         }
     }
 
-    fn token(&mut self, next: char) -> Result<Token<'t>, TemplateError> {
+    fn next_token(&mut self, next: char) -> Result<Token<'t>, TemplateError> {
         let rest = self.rest();
-        let at = self.at;
+        let at = self.offset;
         let second = rest.chars().nth(1);
         let (token, length) = match next {
             _ if is_space(next) => (Token::Space, 1),
@@ -493,7 +506,7 @@ impl<'t> Lexer<'t> {
                 Ok((_, length)) => (Token::Value, length),
                 Err(mistake) => {
                     let help = "close it with the same quote; write `\\\\` for a backslash";
-                    return error(at + mistake.at, mistake.reason, help);
+                    return error(at + mistake.offset, mistake.reason, help);
                 }
             },
             // One letter, as a number.
@@ -508,7 +521,7 @@ impl<'t> Lexer<'t> {
                 }
             },
             '.' if !second.is_some_and(|c| c.is_ascii_digit()) => {
-                let name = self.word(1)?;
+                let name = self.lex_word(1)?;
                 let token = if name.is_empty() {
                     Token::Value
                 } else {
@@ -517,37 +530,38 @@ impl<'t> Lexer<'t> {
                 (token, 1 + name.len())
             }
             '$' => {
-                let name = self.word(1)?;
+                let name = self.lex_word(1)?;
                 (Token::Variable(name), 1 + name.len())
             }
-            '.' | '+' | '-' | '0'..='9' => {
-                (Token::Value, number(rest).ok_or_else(|| sign(at, next))?)
-            }
-            _ if is_part(next) => {
-                let word = self.word(0)?;
+            '.' | '+' | '-' | '0'..='9' => (
+                Token::Value,
+                number_len(rest).ok_or_else(|| unexpected_char_error(at, next))?,
+            ),
+            _ if is_word_char(next) => {
+                let word = self.lex_word(0)?;
                 let token = match word {
                     "true" | "false" | "nil" => Token::Value,
                     _ if KEYWORDS.contains(&word) => Token::Keyword(word),
-                    _ => Token::Word(word),
+                    _ => Token::Identifier(word),
                 };
                 (token, word.len())
             }
-            _ => return Err(sign(at, next)),
+            _ => return Err(unexpected_char_error(at, next)),
         };
-        self.at += length;
+        self.offset += length;
         Ok(token)
     }
 
     /// The letters and digits from here on, which may be none, and behind which a word can end.
-    fn word(&self, from: usize) -> Result<&'t str, TemplateError> {
+    fn lex_word(&self, from: usize) -> Result<&'t str, TemplateError> {
         let rest = &self.rest()[from..];
-        let length = rest.find(|c| !is_part(c)).unwrap_or(rest.len());
+        let length = rest.find(|c| !is_word_char(c)).unwrap_or(rest.len());
         let (word, behind) = rest.split_at(length);
         match behind.chars().next() {
             Some(next)
                 if !is_space(next) && !".,|:()".contains(next) && !behind.starts_with("}}") =>
             {
-                Err(sign(self.at + from + length, next))
+                Err(unexpected_char_error(self.offset + from + length, next))
             }
             _ => Ok(word),
         }
@@ -558,18 +572,18 @@ fn is_space(c: char) -> bool {
     matches!(c, ' ' | '\t' | '\r' | '\n')
 }
 
-fn is_part(c: char) -> bool {
+fn is_word_char(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
 /// The length of the number that a text begins with.
-fn number(text: &str) -> Option<usize> {
+fn number_len(text: &str) -> Option<usize> {
     let unsigned = text.trim_prefix(['+', '-']);
     let mut before = ' ';
     let length = unsigned.find(|c: char| {
         let is_sign = matches!(c, '+' | '-') && matches!(before, 'e' | 'E');
         before = c;
-        !(is_part(c) || c == '.' || is_sign)
+        !(is_word_char(c) || c == '.' || is_sign)
     });
     let digits = &unsigned[..length.unwrap_or(unsigned.len())];
     let plain = digits.replace('_', "").to_ascii_lowercase();
@@ -590,7 +604,7 @@ fn number(text: &str) -> Option<usize> {
 }
 
 /// The error for a character that means nothing at its place.
-fn sign(at: usize, sign: char) -> TemplateError {
+fn unexpected_char_error(offset: usize, sign: char) -> TemplateError {
     let display =
         match sign.is_alphanumeric() || sign.is_ascii_graphic() || "“”„‘’｜".contains(sign)
         {
@@ -619,7 +633,7 @@ fn sign(at: usize, sign: char) -> TemplateError {
         ),
     };
     TemplateError {
-        at,
+        offset,
         reason: format!("{display} {why}"),
         help: help.to_owned(),
     }
@@ -672,7 +686,7 @@ mod tests {
             ("{{ with $a := 1 }}{{ end }}{{ $a }}", 30, "no `$a`"),
         ] {
             let error = check_template(text).expect_err(text);
-            assert_eq!(error.at, at, "{text}: {}", error.reason);
+            assert_eq!(error.offset, at, "{text}: {}", error.reason);
             assert!(error.reason.contains(why), "{text}: {}", error.reason);
         }
     }

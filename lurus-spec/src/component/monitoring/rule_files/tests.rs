@@ -61,7 +61,7 @@ groups:
     assert_eq!(rules.stem, "team");
     let kinds: Vec<CustomRuleKind> = rules.rules().map(|(_, rule)| rule.kind).collect();
     assert_eq!(kinds, [CustomRuleKind::Recording, CustomRuleKind::Alert]);
-    insta::assert_snapshot!("printed", rules.printed().to_yaml());
+    insta::assert_snapshot!("printed", rules.normalized().to_yaml());
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn texts_are_printed_as_they_were_read() {
         ]);
         let rules = read(&text);
         assert_eq!(rules.errors, [], "{hostile:?}");
-        let printed: Value = serde_yaml::from_str(&rules.printed().to_yaml()).unwrap();
+        let printed: Value = serde_yaml::from_str(&rules.normalized().to_yaml()).unwrap();
         for place in ["/labels/severity", "/annotations/summary"] {
             let arrived = printed.pointer(&format!("/groups/0/rules/0{place}"));
             assert_eq!(arrived, Some(&Value::from(hostile)), "{place}");
@@ -217,13 +217,13 @@ fn what_an_alias_stands_for_is_written_out_and_told_once() {
     let text =
         alert(&["labels: &a {b: c, __name__: f}"]) + "  - {alert: B, expr: up, labels: *a}\n";
     assert_eq!(errors(&text).len(), 1);
-    let printed = read(&text.replace("__name__", "d")).printed().to_yaml();
+    let printed = read(&text.replace("__name__", "d")).normalized().to_yaml();
     assert_eq!(printed.matches("d: f").count(), 2, "{printed}");
 }
 
 #[test]
 fn an_empty_label_is_written_as_one() {
-    let printed = read(&alert(&["labels:", "  job:"])).printed().to_yaml();
+    let printed = read(&alert(&["labels:", "  job:"])).normalized().to_yaml();
     assert!(printed.contains("job: \"\""), "{printed}");
 }
 

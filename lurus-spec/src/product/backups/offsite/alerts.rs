@@ -4,20 +4,20 @@ use crate::component::monitoring::{Alert, RuleGroup, Severity};
 use crate::literal::{Duration, Name};
 use crate::product::backups::Backups;
 use crate::product::backups::offsite::WAL_DELAY;
-use crate::product::backups::series::{NEW, old, one};
+use crate::product::backups::series::{FRESH_TIMESTAMP, old_timestamp, test_series};
 
 const LABELS: [(&str, &str); 2] = [("job", "$name"), ("instance", "a")];
-const FAILS: &str = "PostgreSQL and the local backups are not affected, but losing the site now would lose more than planned. Follow \"The off-site copy is failing or late\" in the runbook.";
+const FAILURE_IMPACT: &str = "PostgreSQL and the local backups are not affected, but losing the site now would lose more than planned. Follow \"The off-site copy is failing or late\" in the runbook.";
 
 /// `store` is any of the stores, for the tests of the alerts.
-pub(in crate::product::backups) fn add(
+pub(in crate::product::backups) fn add_alerts(
     rules: RuleGroup,
     backups: &Backups,
     store: &Name,
     has_wal: bool,
 ) -> RuleGroup {
-    let copies = backups.runs(backups.schedule_or_default().value);
-    let tests = backups.runs(backups.restore_tests_or_default().value);
+    let copies = backups.task_runs(backups.schedule_or_default().value);
+    let tests = backups.task_runs(backups.restore_tests_or_default().value);
     let failing = threshold_alert(
         "OffsiteFailing",
         "offsite_backup_failing",
@@ -26,23 +26,25 @@ pub(in crate::product::backups) fn add(
     )
     .says(
         "the off-site bucket refuses the copy, or does not answer",
-        FAILS,
+        FAILURE_IMPACT,
     );
     let unprotected = threshold_alert("OffsiteUnprotected", "offsite_backup_protected", "== 0", ["0x60", "1x60"]).says(
         "the protection of the off-site bucket is not proven",
         "Whoever breaks into the hosts may be able to destroy the off-site copy too. Follow \"The off-site bucket is not protected\" in the runbook.",
     );
-    let behind = overdue_alert("OffsiteLate", "current", None, copies.timeout, 15).says(
+    let late_alert = overdue_alert("OffsiteLate", "current", None, copies.timeout, 15).says(
         "the newest backups have not reached the off-site bucket",
-        FAILS,
+        FAILURE_IMPACT,
     );
     let unproven = overdue_alert("OffsiteRestoreTestOverdue", "proven_restore", Some(store), tests.overdue_after, 60).says(
         "the last off-site restore test of {{ $labels.store }} failed or did not start",
         "Nobody knows whether the off-site copy can be restored. Follow \"The off-site copy is failing or late\" in the runbook.",
     );
     let wal = has_wal.then(|| {
-        overdue_alert("OffsiteWalLate", "wal", None, WAL_DELAY, 10)
-            .says("WAL does not reach the off-site bucket in time", FAILS)
+        overdue_alert("OffsiteWalLate", "wal", None, WAL_DELAY, 10).says(
+            "WAL does not reach the off-site bucket in time",
+            FAILURE_IMPACT,
+        )
     });
     let rules = rules.procedures(&[
         ("OffsiteFailing", "offsite-fails"),
@@ -51,7 +53,7 @@ pub(in crate::product::backups) fn add(
         ("OffsiteRestoreTestOverdue", "offsite-fails"),
         ("OffsiteUnprotected", "offsite-unprotected"),
     ]);
-    let alerts = [failing, unprotected, behind, unproven].into_iter();
+    let alerts = [failing, unprotected, late_alert, unproven].into_iter();
     alerts.chain(wal).fold(rules, RuleGroup::alert)
 }
 
@@ -61,7 +63,10 @@ fn threshold_alert(
     condition: &str,
     [bad, good]: [&str; 2],
 ) -> Alert {
-    let (series, expression) = (one(metric, None), format!("{metric}{{$job}} {condition}"));
+    let (series, expression) = (
+        test_series(metric, None),
+        format!("{metric}{{$job}} {condition}"),
+    );
     Alert::new(name, Severity::Warning, Duration::minutes(10), expression)
         .fires(&[(&series, bad)], &LABELS)
         .silent(&[(&series, good)])
@@ -80,7 +85,7 @@ fn overdue_alert(
         limit.as_secs(),
     );
     let (series, expression) = (
-        one(&metric, store),
+        test_series(&metric, store),
         format!("time() - {metric}{{$job}} > {limit}"),
     );
     let mut labels = LABELS.to_vec();
@@ -91,6 +96,6 @@ fn overdue_alert(
         Duration::minutes(minutes),
         expression,
     )
-    .fires(&[(&series, &old(limit + 1))], &labels)
-    .silent(&[(&series, NEW)])
+    .fires(&[(&series, &old_timestamp(limit + 1))], &labels)
+    .silent(&[(&series, FRESH_TIMESTAMP)])
 }

@@ -2,14 +2,15 @@
 
 use std::any::Any;
 
-use crate::component::{Check, Cluster, Rule, View, ticked};
+use crate::component::{Check, Cluster, Rule, View, backticked};
 use crate::literal::Duration;
 use crate::model::Setting;
 use crate::product::backups::{Backups, Bucket};
 use crate::product::common::address::InternalDestination;
 use crate::report::{Diagnostic, Origin, Report};
 
-const ADD: &str = r#"add `.offsite(Bucket::new("https://s3.example.com", "lurus-offsite"))`"#;
+const ADD_OFFSITE_HELP: &str =
+    r#"add `.offsite(Bucket::new("https://s3.example.com", "lurus-offsite"))`"#;
 
 pub(in crate::product::backups) const BREAK_IN: Rule = Rule {
     code: "L1310",
@@ -23,7 +24,7 @@ no such protection, and neither has one at Cloudflare R2, which keeps no version
 
 The claim covers neither theft of data nor a break-in at the account that owns the bucket.",
     source: "the meaning of the claim",
-    check: Check::Described(break_in),
+    check: Check::Described(check_break_in),
 };
 
 pub(in crate::product::backups) const OPTIONS: Rule = Rule {
@@ -35,7 +36,7 @@ rename `.s3(…)` to `.formerly_s3(…)`: the repository then imports the backup
 A bucket holds one off-site copy, and only the target `hosts` makes one. Lifecycle rules count in whole days.
 `.offsite_keep(…)`, `.offsite_months(…)` and `.formerly_s3(…)` have no effect without `.offsite(…)`.",
     source: "the meaning of the options",
-    check: Check::Described(options),
+    check: Check::Described(check_options),
 };
 
 pub(in crate::product::backups) const UNIQUE_BUCKET: Rule = Rule {
@@ -47,7 +48,7 @@ there would have a copy, and the key of the other one could delete it.
 Create a bucket for each cluster. If one function describes several clusters, pass the bucket to it. With `.s3(…)`, clusters can share a
 bucket, because each has a folder with its name there.",
     source: "the layout of the off-site bucket",
-    check: Check::Beside(check_unique_bucket),
+    check: Check::CrossCluster(check_unique_bucket),
 };
 
 fn offsite_buckets(cluster: &Cluster) -> impl Iterator<Item = &Setting<Bucket>> {
@@ -84,26 +85,26 @@ fn check_unique_bucket(cluster: &Cluster, before: &[Cluster], report: &mut Repor
     }
 }
 
-fn break_in(view: &View<'_>, report: &mut Report) {
+fn check_break_in(view: &View<'_>, report: &mut Report) {
     for (backups, _) in view.all::<Backups>() {
-        report.extend(unprotected(view, backups));
+        report.extend(unprotected_finding(view, backups));
         let meta = &backups.meta;
         let (Some(claim), None, Some(host)) =
             (&backups.survives_break_in, &backups.offsite, backups.host())
         else {
             continue;
         };
-        let stores = ticked(backups.of.iter().map(|set| &set.value));
+        let stores = backticked(backups.of.iter().map(|set| &set.value));
         let (place, power, help) = match &backups.s3 {
             Some(bucket) => (
                 bucket.origin.clone(),
                 "a key that deletes in this bucket",
-                format!("{ADD}, and rename `.s3(…)` to `.formerly_s3(…)`"),
+                format!("{ADD_OFFSITE_HELP}, and rename `.s3(…)` to `.formerly_s3(…)`"),
             ),
             None => (
                 meta.blame(meta.on.as_ref()),
                 "the only backups",
-                ADD.to_owned(),
+                ADD_OFFSITE_HELP.to_owned(),
             ),
         };
         report.push(
@@ -121,14 +122,15 @@ fn break_in(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn inside<'v>(view: &View<'v>, bucket: &Bucket) -> Option<InternalDestination<'v>> {
+fn internal_destination<'v>(view: &View<'v>, bucket: &Bucket) -> Option<InternalDestination<'v>> {
     InternalDestination::of(view, bucket.host()?)
 }
 
 /// An off-site copy whose address shows that the backup host can destroy it.
-fn unprotected(view: &View<'_>, backups: &Backups) -> Option<Diagnostic> {
+fn unprotected_finding(view: &View<'_>, backups: &Backups) -> Option<Diagnostic> {
     let (bucket, host) = (backups.offsite.as_ref()?, backups.host()?);
-    let why = if inside(view, &bucket.value) == Some(InternalDestination::Host(host)) {
+    let why = if internal_destination(view, &bucket.value) == Some(InternalDestination::Host(host))
+    {
         format!("this is an address of {host}, which also has the backups")
     } else if bucket.value.host()?.ends_with(".r2.cloudflarestorage.com") {
         "Cloudflare R2 keeps no old versions of objects".to_owned()
@@ -156,7 +158,8 @@ pub(in crate::product) fn check_external_addresses(
     for (backups, _) in view.all::<Backups>() {
         let name = &backups.meta.name.value;
         if let Some(bucket) = &backups.s3
-            && let Some(place) = inside(view, &bucket.value).filter(InternalDestination::is_cluster)
+            && let Some(place) =
+                internal_destination(view, &bucket.value).filter(InternalDestination::is_cluster)
         {
             report.push(
                 rule.warning(format!("the bucket of `{name}` is lost with the cluster"))
@@ -165,8 +168,8 @@ pub(in crate::product) fn check_external_addresses(
             );
         }
         if let Some(bucket) = &backups.offsite
-            && let Some(place) = inside(view, &bucket.value)
-            && unprotected(view, backups).is_none()
+            && let Some(place) = internal_destination(view, &bucket.value)
+            && unprotected_finding(view, backups).is_none()
         {
             report.push(
                 rule.warning(format!(
@@ -179,14 +182,14 @@ pub(in crate::product) fn check_external_addresses(
     }
 }
 
-fn options(view: &View<'_>, report: &mut Report) {
+fn check_options(view: &View<'_>, report: &mut Report) {
     const DAY: Duration = Duration::secs(24 * 60 * 60);
     const MAX_MONTHS: u32 = 120;
     let mut refuse = |title: String, place: &Origin, why: &str, help: &str| {
         let finding = OPTIONS.error(title).primary(place.clone(), why.to_owned());
         report.push(finding.help(help.to_owned()));
     };
-    let mut taken: Vec<&Bucket> = Vec::new();
+    let mut used_buckets: Vec<&Bucket> = Vec::new();
     for (backups, _) in view.all::<Backups>() {
         let name = &backups.meta.name.value;
         let (keep, months) = (
@@ -201,7 +204,7 @@ fn options(view: &View<'_>, report: &mut Report) {
             ];
             for place in places.into_iter().flatten() {
                 let title = format!("`{name}` has no off-site copy");
-                refuse(title, place, "this option needs one", ADD);
+                refuse(title, place, "this option needs one", ADD_OFFSITE_HELP);
             }
             continue;
         };
@@ -229,7 +232,7 @@ fn options(view: &View<'_>, report: &mut Report) {
                 "write `.offsite_months(12)` for a year",
             );
         }
-        if taken.iter().any(|other| bucket.value.is_same(other)) {
+        if used_buckets.iter().any(|other| bucket.value.is_same(other)) {
             refuse(
                 format!("`{name}` shares its off-site bucket with other backups"),
                 &bucket.origin,
@@ -237,7 +240,7 @@ fn options(view: &View<'_>, report: &mut Report) {
                 "create another bucket, and name it here",
             );
         }
-        taken.push(&bucket.value);
+        used_buckets.push(&bucket.value);
         for target in &view.cluster.targets {
             if !["hosts", "local"].contains(&target.value.as_str()) {
                 refuse(

@@ -6,10 +6,10 @@ use crate::product::backups::bucket::{Bucket, Provider};
 use crate::yaml::{Node, map, seq};
 
 /// The folder of `files/offsite_bucket.py`.
-const ROOT: &str = "lurus.offsite";
+const ROOT_FOLDER: &str = "lurus.offsite";
 
 /// The owner replaces this. With `*`, the denials would lock the owner out too.
-const PRINCIPAL: &str = "ARN_OF_THE_HOSTS_USER";
+const PRINCIPAL_PLACEHOLDER: &str = "ARN_OF_THE_HOSTS_USER";
 
 pub(super) fn files(bucket: &Bucket, days: &[(&str, u32)]) -> [ConfigFile; 3] {
     let apply = Cost::Procedure(Words::new(
@@ -20,7 +20,7 @@ pub(super) fn files(bucket: &Bucket, days: &[(&str, u32)]) -> [ConfigFile; 3] {
         ("key-policy.json", policy(bucket, None), Cost::Restart),
         (
             "bucket-policy.json",
-            policy(bucket, Some(PRINCIPAL)),
+            policy(bucket, Some(PRINCIPAL_PLACEHOLDER)),
             Cost::Restart,
         ),
         ("lifecycle.json", lifecycle(bucket, days), apply),
@@ -55,7 +55,7 @@ fn policy(bucket: &Bucket, principal: Option<&str>) -> Node {
     ];
     let mut statements = vec![
         statement("Allow", "", &of_bucket),
-        statement("Allow", &format!("/{ROOT}/*"), &of_objects),
+        statement("Allow", &format!("/{ROOT_FOLDER}/*"), &of_objects),
         statement("Deny", "/*", &["DeleteObjectVersion"]),
         // This also covers deletion in a batch, which SeaweedFS checks against the bucket and not against each version.
         statement("Deny", "", &["Put*", "Delete*"]),
@@ -82,7 +82,10 @@ fn lifecycle(bucket: &Bucket, days: &[(&str, u32)]) -> Node {
     let rules = days.iter().map(|&(folder, days)| {
         map([("ID", format!("lurus-{folder}"))])
             .with("Status", "Enabled")
-            .with("Filter", map([("Prefix", format!("{ROOT}/{folder}/"))]))
+            .with(
+                "Filter",
+                map([("Prefix", format!("{ROOT_FOLDER}/{folder}/"))]),
+            )
             .with(
                 "NoncurrentVersionExpiration",
                 map([("NoncurrentDays", days)]),

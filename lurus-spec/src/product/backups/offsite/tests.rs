@@ -1,8 +1,8 @@
 use crate::component::Cluster;
-use crate::fixture::{codes, in_pods, plan};
+use crate::fixture::{codes, plan, with_pods_target};
 use crate::model::{Described as _, OptionCost, Recovery};
 use crate::plan::{RotationStep, Workload};
-use crate::product::backups::tests::{WITH, full_cluster};
+use crate::product::backups::tests::{PGBACKREST_IMAGE, full_cluster};
 use crate::product::backups::{Backups, Bucket};
 use crate::product::postgres::Patroni;
 use crate::settings::Record;
@@ -11,18 +11,20 @@ fn bucket() -> Bucket {
     Bucket::new("https://s3.example.com", "offsite")
 }
 
-fn with_copy(change: impl FnOnce(Backups) -> Backups) -> Cluster {
-    full_cluster(WITH, |backups| change(backups.offsite(bucket())))
+fn with_offsite(change: impl FnOnce(Backups) -> Backups) -> Cluster {
+    full_cluster(PGBACKREST_IMAGE, |backups| {
+        change(backups.offsite(bucket()))
+    })
 }
 
-fn has(cluster: &Cluster, code: &str) -> bool {
+fn has_code(cluster: &Cluster, code: &str) -> bool {
     codes(cluster).iter().any(|found| found.ends_with(code))
 }
 
 #[test]
 fn only_one_container_in_production_has_the_key() {
     let readers = |target| {
-        let mut workloads = plan(&with_copy(|backups| backups), target).workloads;
+        let mut workloads = plan(&with_offsite(|backups| backups), target).workloads;
         workloads.retain(|workload| {
             workload
                 .secrets()
@@ -41,14 +43,19 @@ fn adding_it_leaves_postgresql_alone() {
         let found: Option<Workload> = workloads.find(|workload| workload.name.as_str() == "pg");
         format!("{:?}", found.expect("PostgreSQL"))
     };
-    let before = servers(full_cluster(WITH, |backups| backups.s3(bucket())));
+    let before = servers(full_cluster(PGBACKREST_IMAGE, |backups| {
+        backups.s3(bucket())
+    }));
     assert_eq!(
-        servers(with_copy(|backups| backups
+        servers(with_offsite(|backups| backups
             .formerly_s3(bucket())
             .survives_break_in())),
         before
     );
-    assert_eq!(servers(full_cluster(WITH, |backups| backups)), before);
+    assert_eq!(
+        servers(full_cluster(PGBACKREST_IMAGE, |backups| backups)),
+        before
+    );
 }
 
 #[test]
@@ -58,10 +65,11 @@ fn a_break_in_adds_the_upload_and_the_download_to_the_claims() {
         let claim = claim.of(&Patroni::new("pg").reference());
         claim.losing(losing).within(within)
     };
-    let refused = |cluster: Cluster| ["L0216", "L0217", "L1310"].map(|code| has(&cluster, code));
-    let strict = || with_copy(|backups| backups.data("1GiB").survives_break_in());
+    let refused =
+        |cluster: Cluster| ["L0216", "L0217", "L1310"].map(|code| has_code(&cluster, code));
+    let strict = || with_offsite(|backups| backups.data("1GiB").survives_break_in());
     assert_eq!(
-        refused(with_copy(|backups| backups.data("1GiB")).recovers(claim("1m", "2m"))),
+        refused(with_offsite(|backups| backups.data("1GiB")).recovers(claim("1m", "2m"))),
         [false; 3]
     );
     assert_eq!(
@@ -69,13 +77,17 @@ fn a_break_in_adds_the_upload_and_the_download_to_the_claims() {
         [true, true, false]
     );
     assert_eq!(refused(strict().recovers(claim("3m", "10m"))), [false; 3]);
-    let in_bucket = full_cluster(WITH, |backups| backups.s3(bucket()).survives_break_in());
-    assert!(has(&in_bucket, "L1310"));
+    let in_bucket = full_cluster(PGBACKREST_IMAGE, |backups| {
+        backups.s3(bucket()).survives_break_in()
+    });
+    assert!(has_code(&in_bucket, "L1310"));
 }
 
 #[test]
 fn leaving_a_bucket_endangers_its_backups_unless_they_are_imported() {
-    let before = Record::of(&full_cluster(WITH, |backups| backups.s3(bucket())));
+    let before = Record::of(&full_cluster(PGBACKREST_IMAGE, |backups| {
+        backups.s3(bucket())
+    }));
     let is_danger = |after: Cluster| {
         let changes = before.changes(&Record::of(&after));
         assert!(
@@ -89,20 +101,23 @@ fn leaving_a_bucket_endangers_its_backups_unless_they_are_imported() {
             .flat_map(|workload| &workload.key_costs)
             .any(|cost| cost.key == "s3")
     };
-    assert!(is_danger(with_copy(|backups| backups)));
-    assert!(!is_danger(with_copy(
+    assert!(is_danger(with_offsite(|backups| backups)));
+    assert!(!is_danger(with_offsite(
         |backups| backups.formerly_s3(bucket())
     )));
 }
 
 #[test]
 fn pods_are_refused() {
-    assert!(has(&in_pods(with_copy(|backups| backups)), "L1311"));
+    assert!(has_code(
+        &with_pods_target(with_offsite(|backups| backups)),
+        "L1311"
+    ));
 }
 
 #[test]
 fn the_old_passphrase_is_kept_before_anything_else_changes() {
-    let plan = plan(&with_copy(|backups| backups), "hosts");
+    let plan = plan(&with_offsite(|backups| backups), "hosts");
     let mut rotations = plan.rotations.values();
     let rotation = rotations.find(|candidate| candidate.secret.as_str() == "backups-pass");
     let first = &rotation.expect("a rotation").steps[0];
@@ -127,7 +142,7 @@ fn each_provider_gets_only_its_own_steps() {
     ] {
         let bucket = Bucket::new(format!("https://{host}").as_str(), "offsite");
         let plan = plan(
-            &full_cluster(WITH, |backups| backups.offsite(bucket)),
+            &full_cluster(PGBACKREST_IMAGE, |backups| backups.offsite(bucket)),
             "hosts",
         );
         let text = format!("{:?} {:?}", plan.workloads, plan.operations);

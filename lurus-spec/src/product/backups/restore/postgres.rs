@@ -1,8 +1,8 @@
 //! Point-in-time recovery of a whole PostgreSQL store. One member of each group gets the data, and the others clone it.
 
 use super::actions::{
-    BACKUPS, Line, Program, RESTORE, RESTORE_IF_CURRENT, TIME, erase, forget, instead, manual, run,
-    start, stop,
+    ActionLine, BACKUPS, Program, RESTORE, RESTORE_IF_CURRENT, TIME_PLACEHOLDER, erase, forget,
+    manual_instruction, run, run_one_off, start, stop,
 };
 use super::{Restore, list_times, text};
 use crate::plan::Instruction;
@@ -11,7 +11,7 @@ use crate::plan::automation::{AutomatedStep, MemberSelector};
 use crate::product::backups::layout::{Group, Layout, StoreLayout};
 
 const OVERWRITE: Program = &["sh", "/etc/pgbackrest/restore.sh"];
-const OVERWRITTEN: &str = "…\ncopied …\n…\nPostgreSQL is back up to ….";
+const OVERWRITE_OUTPUT: &str = "…\ncopied …\n…\nPostgreSQL is back up to ….";
 const SHARDED: Program = &["python3", "/etc/pgbackrest/sharded.py"];
 
 /// COMPAT(0.4.0): members may lack the program.
@@ -33,7 +33,7 @@ const OVERWRITE_GROUP: Program = &[
     "sh",
 ];
 
-const UNTIL_PRIMARY: Program = &[
+const WAIT_FOR_PRIMARY: Program = &[
     "sh",
     "-c",
     "until psql -d postgres -Atc \"SELECT pg_is_in_recovery()\" 2>/dev/null | grep -q f; \
@@ -62,19 +62,19 @@ pub(super) fn full_restore(layout: &Layout<'_>, store: &StoreLayout<'_>) -> Rest
             check_only_group(layout, store),
         ),
     };
-    let explains = text::paragraph([text::pitr(name, &layout.restore_time, layout.data), scope]);
+    let explanation = text::paragraph([text::pitr(name, &layout.restore_time, layout.data), scope]);
     let mut restore = Restore::new(
         format!("all-wrong-{name}"),
         text::pitr_title(name),
-        explains,
+        explanation,
     );
-    restore.command(
+    restore.begin_command(
         "restore",
         name,
         &format!("to:time? {point} prepared:found in-place:found"),
     );
-    restore.automated(checks);
-    restore.automated(prepare(store));
+    restore.automated_steps(checks);
+    restore.automated_steps(prepare(store));
     restore.manual_step(list_times(layout, &[store]));
     if let Some(step) = store.stop_clients() {
         restore.step(text::stop_clients(name), step);
@@ -85,11 +85,13 @@ pub(super) fn full_restore(layout: &Layout<'_>, store: &StoreLayout<'_>) -> Rest
         manual_group_restore(&mut restore, store);
         format!("overwrite the data of all groups of {name} from the backups")
     } else {
-        let line = instead(store.groups[0].first, OVERWRITE, TIME);
-        restore.manual_step(manual(text::restore_member(), [line]).expect(OVERWRITTEN));
+        let line = run_one_off(store.groups[0].restored_member, OVERWRITE, TIME_PLACEHOLDER);
+        restore.manual_step(
+            manual_instruction(text::restore_member(), [line]).expect(OVERWRITE_OUTPUT),
+        );
         format!("overwrite the data of {name} from the backups")
     };
-    restore.automated([overwrite(store, title, &["env", "PREPARED=<prepared>"])]);
+    restore.automated_steps([overwrite(store, title, &["env", "PREPARED=<prepared>"])]);
     restore.step(text::start_member(), start_restored(store, Vec::new()));
     promote(&mut restore, layout, store);
     restore.manual_step(Instruction::text_only(text::inspect_data()));
@@ -99,25 +101,29 @@ pub(super) fn full_restore(layout: &Layout<'_>, store: &StoreLayout<'_>) -> Rest
             .replicas()
             .flat_map(|replica| [erase(replica), start(replica)]);
         let rebuild = store.step("rebuild-replicas", Destroy, "rebuild the replicas");
-        restore.step(text::rebuild_replicas(), rebuild.with(lines));
+        restore.step(text::rebuild_replicas(), rebuild.with_actions(lines));
     }
     let clean_up = store
         .step("clean-up", Change, "delete the replaced data")
-        .with(
+        .with_actions(
             store
-                .restored()
+                .restored_members()
                 .map(|member| run(member, RESTORE, "clean-up")),
         );
     if let Some(step) = store.start_clients() {
         restore.step(text::start_clients(name), step);
     }
-    restore.automated([store.wait_until_healthy(), clean_up]);
+    restore.automated_steps([store.wait_until_healthy(), clean_up]);
     restore.step(text::back_up_again(), store.new_backup());
     restore
 }
 
 /// Its part in the restore of a site.
-pub(super) fn on_empty_hosts(restore: &mut Restore, layout: &Layout<'_>, store: &StoreLayout<'_>) {
+pub(super) fn site_restore_steps(
+    restore: &mut Restore,
+    layout: &Layout<'_>,
+    store: &StoreLayout<'_>,
+) {
     let name = store.name;
     let title = if store.is_sharded() {
         manual_group_restore(restore, store);
@@ -126,15 +132,17 @@ pub(super) fn on_empty_hosts(restore: &mut Restore, layout: &Layout<'_>, store: 
             Check,
             format!("the restore point of {name} is known"),
         );
-        restore.automated([choose.with([choose_point(store, "<to>")])]);
+        restore.automated_steps([choose.with_actions([choose_restore_point(store, "<to>")])]);
         format!("restore all groups of {name} from the backups and the WAL")
     } else {
-        let line = instead(store.groups[0].first, OVERWRITE, "");
-        restore.manual_step(manual(text::restore_to_end(name), [line]).expect(OVERWRITTEN));
+        let line = run_one_off(store.groups[0].restored_member, OVERWRITE, "");
+        restore.manual_step(
+            manual_instruction(text::restore_to_end(name), [line]).expect(OVERWRITE_OUTPUT),
+        );
         format!("restore {name} from the backups and the WAL")
     };
-    restore.automated([overwrite(store, title, &[])]);
-    let dependencies = store.needed.iter().map(start).collect();
+    restore.automated_steps([overwrite(store, title, &[])]);
+    let dependencies = store.dependencies.iter().map(start).collect();
     restore.step(
         text::start_with_dependencies(),
         start_restored(store, dependencies),
@@ -144,12 +152,12 @@ pub(super) fn on_empty_hosts(restore: &mut Restore, layout: &Layout<'_>, store: 
         let step = store.step("start-replicas", Change, "start the replicas");
         restore.step(
             text::start_replicas(),
-            step.with(store.replicas().map(start)),
+            step.with_actions(store.replicas().map(start)),
         );
     }
-    restore.automated([store.wait_until_healthy()]);
+    restore.automated_steps([store.wait_until_healthy()]);
     if !store.proxies.is_empty() {
-        restore.manual_step(manual(
+        restore.manual_step(manual_instruction(
             text::start_proxies(),
             store.proxies.iter().map(start),
         ));
@@ -157,30 +165,34 @@ pub(super) fn on_empty_hosts(restore: &mut Restore, layout: &Layout<'_>, store: 
 }
 
 /// The stopped coordinator chooses the restore point of all groups.
-pub(super) fn choose_point(store: &StoreLayout<'_>, time: &str) -> Line {
+pub(super) fn choose_restore_point(store: &StoreLayout<'_>, time: &str) -> ActionLine {
     let workers = store.groups.len() - 1;
-    instead(
-        store.groups[0].first,
+    run_one_off(
+        store.groups[0].restored_member,
         SHARDED,
         format!("choose {workers} {time}"),
     )
 }
 
 fn check_only_group(layout: &Layout<'_>, store: &StoreLayout<'_>) -> [AutomatedStep; 2] {
-    let first = store.groups[0].first;
+    let first = store.groups[0].restored_member;
     let open = format!("can-restore {} <to>", store.name);
     let title = "the WAL archive is up to date and reaches the target, and the disk has room";
     [
         store
             .step("has-backup", Check, "the backups can be opened")
-            .with([run(layout.repository, BACKUPS, open)]),
-        store.step("reaches-target", Check, title).with([
+            .with_actions([run(layout.repository, BACKUPS, open)]),
+        store.step("reaches-target", Check, title).with_actions([
             run(
-                MemberSelector::Any.of(first),
+                MemberSelector::Any.qualify(first),
                 RESTORE_IF_CURRENT,
                 "check-all <to>",
             ),
-            run(MemberSelector::At.of(first), RESTORE, "check-disk <to>"),
+            run(
+                MemberSelector::NamedOrStandIn.qualify(first),
+                RESTORE,
+                "check-disk <to>",
+            ),
         ]),
     ]
 }
@@ -189,7 +201,7 @@ fn check_groups(store: &StoreLayout<'_>) -> [AutomatedStep; 2] {
     let archive = store.groups.iter().map(|group| {
         let arguments = format!("archive {}", group.number);
         run(
-            MemberSelector::Any.of(group.first),
+            MemberSelector::Any.qualify(group.restored_member),
             SHARDED_IF_CURRENT,
             arguments,
         )
@@ -197,108 +209,121 @@ fn check_groups(store: &StoreLayout<'_>) -> [AutomatedStep; 2] {
     let choose = format!("choose {} <to>", store.groups.len() - 1);
     let reach = store.groups.iter().flat_map(|group| {
         [
-            in_group(store, group, MemberSelector::Any, "check-all <point>"),
-            in_group(store, group, MemberSelector::At, "check-disk <point>"),
+            restore_in_group(store, group, MemberSelector::Any, "check-all <point>"),
+            restore_in_group(
+                store,
+                group,
+                MemberSelector::NamedOrStandIn,
+                "check-disk <point>",
+            ),
         ]
     });
     let title = "all groups have archived one restore point";
     let choose = store
         .step("choose-point", Check, title)
-        .with(archive)
-        .with([run(
-            MemberSelector::Any.of(store.groups[0].first),
+        .with_actions(archive)
+        .with_actions([run(
+            MemberSelector::Any.qualify(store.groups[0].restored_member),
             SHARDED,
             choose,
         )]);
     let title = "each group reaches it, and its disk has room";
     [
         choose,
-        store.step("reaches-target", Check, title).with(reach),
+        store
+            .step("reaches-target", Check, title)
+            .with_actions(reach),
     ]
 }
 
 /// Runs [`RESTORE`], unless the group is younger than the restore point.
-fn in_group(
+fn restore_in_group(
     store: &StoreLayout<'_>,
     group: &Group<'_>,
     pick: MemberSelector,
     arguments: &str,
-) -> Line {
+) -> ActionLine {
     if !store.is_sharded() {
-        return run(pick.of(group.first), RESTORE, arguments);
+        return run(pick.qualify(group.restored_member), RESTORE, arguments);
     }
     let number = group.number.to_string();
     let program = [SHARDED, &["if-in", &number, "<point>"], RESTORE].concat();
-    run(pick.of(group.first), &program, arguments)
+    run(pick.qualify(group.restored_member), &program, arguments)
 }
 
 fn prepare(store: &StoreLayout<'_>) -> [AutomatedStep; 2] {
-    let in_each_group = |arguments: &str| {
-        let groups = store.groups.iter();
-        Vec::from_iter(groups.map(|group| in_group(store, group, MemberSelector::At, arguments)))
-    };
+    let in_each_group =
+        |arguments: &str| {
+            let groups = store.groups.iter();
+            Vec::from_iter(groups.map(|group| {
+                restore_in_group(store, group, MemberSelector::NamedOrStandIn, arguments)
+            }))
+        };
     let prepare = match store.is_sharded() {
         true => in_each_group("prepare <point> <prepared> <in-place>"),
         false => in_each_group("prepare <to> <prepared> <in-place>"),
     };
     let title = "recover the data beside the live data, if there is room";
-    let prepare = store.step("prepare", Scratch, title).with(prepare);
+    let prepare = store.step("prepare", Scratch, title).with_actions(prepare);
     let check = store
         .step(
             "can-switch",
             Check,
             format!("{} can be switched", store.name),
         )
-        .with(in_each_group("check-switch <prepared> <in-place>"));
+        .with_actions(in_each_group("check-switch <prepared> <in-place>"));
     [prepare.attached(), check]
 }
 
 fn stop_store(restore: &mut Restore, store: &StoreLayout<'_>) {
     let title = format!("stop {}; its clients fail from here on", store.name);
-    let lines = store.restored().chain(store.replicas()).map(stop);
+    let lines = store.restored_members().chain(store.replicas()).map(stop);
     restore.step(
         text::stop_members(),
-        store.step("stop", Change, title).with(lines),
+        store.step("stop", Change, title).with_actions(lines),
     );
 
     // In a larger group, the replicas keep the previous data until the end.
-    let alone = store.groups.iter().filter(|group| group.members.len() == 1);
-    let copies = Vec::from_iter(alone.map(|group| {
-        instead(
-            group.first,
+    let single_member_groups = store.groups.iter().filter(|group| group.members.len() == 1);
+    let copies = Vec::from_iter(single_member_groups.map(|group| {
+        run_one_off(
+            group.restored_member,
             &["cp", "-a"],
             format!("{0} {0}.before", group.folder),
         )
     }));
     if !copies.is_empty() {
-        restore.manual_step(manual(text::save_data_directory(), copies));
+        restore.manual_step(manual_instruction(text::save_data_directory(), copies));
     }
-    if store.groups.iter().any(|group| group.elects) {
+    if store.groups.iter().any(|group| group.has_election) {
         let lines = store.groups.iter().map(|group| remove_state(store, group));
         let step = store.step("remove-state", Wait, "Patroni's cluster state is removed");
-        restore.step(text::remove_cluster_state(), step.with(lines));
+        restore.step(text::remove_cluster_state(), step.with_actions(lines));
     }
 }
 
-fn remove_state(store: &StoreLayout<'_>, group: &Group<'_>) -> Line {
+fn remove_state(store: &StoreLayout<'_>, group: &Group<'_>) -> ActionLine {
     let Some(scope) = &group.scope else {
-        return forget(group.first);
+        return forget(group.restored_member);
     };
     let mut script = REMOVE_STATE.replace("SCOPE", scope);
     if store.is_sharded() {
         script += &format!(" --group={}", group.number);
     }
-    instead(group.first, &["sh", "-c", &script], "")
+    run_one_off(group.restored_member, &["sh", "-c", &script], "")
 }
 
 fn manual_group_restore(restore: &mut Restore, store: &StoreLayout<'_>) {
-    let choose = manual(text::choose_restore_point(), [choose_point(store, TIME)]);
+    let choose = manual_instruction(
+        text::choose_restore_point(),
+        [choose_restore_point(store, TIME_PLACEHOLDER)],
+    );
     restore.manual_step(choose.expect("…\nset point=…"));
     let lines = store.groups.iter().map(|group| {
         let arguments = format!("restore {} POINT", group.number);
-        instead(group.first, SHARDED, arguments)
+        run_one_off(group.restored_member, SHARDED, arguments)
     });
-    restore.manual_step(manual(text::restore_groups(), lines));
+    restore.manual_step(manual_instruction(text::restore_groups(), lines));
 }
 
 fn overwrite(store: &StoreLayout<'_>, title: String, environment: Program) -> AutomatedStep {
@@ -307,19 +332,23 @@ fn overwrite(store: &StoreLayout<'_>, title: String, environment: Program) -> Au
             true => (OVERWRITE_GROUP, format!("{} <point> <to>", group.number)),
             false => (OVERWRITE, "--yes <to>".to_owned()),
         };
-        instead(group.first, &[environment, program].concat(), arguments)
+        run_one_off(
+            group.restored_member,
+            &[environment, program].concat(),
+            arguments,
+        )
     });
     store
         .step("overwrite", Destroy, title)
         .attached()
-        .with(lines)
+        .with_actions(lines)
 }
 
-fn start_restored(store: &StoreLayout<'_>, dependencies: Vec<Line>) -> AutomatedStep {
+fn start_restored(store: &StoreLayout<'_>, dependencies: Vec<ActionLine>) -> AutomatedStep {
     store
         .step("start-restored", Change, "start the restored member")
-        .with(dependencies)
-        .with(store.restored().map(start))
+        .with_actions(dependencies)
+        .with_actions(store.restored_members().map(start))
 }
 
 /// Waits until the restored members are primaries, and makes them fit for today's clients.
@@ -327,10 +356,10 @@ fn promote(restore: &mut Restore, layout: &Layout<'_>, store: &StoreLayout<'_>) 
     let name = store.name;
     let wait = store
         .step("has-primary", Wait, format!("{name} has a primary"))
-        .with(
+        .with_actions(
             store
-                .restored()
-                .map(|member| run(member, UNTIL_PRIMARY, "")),
+                .restored_members()
+                .map(|member| run(member, WAIT_FOR_PRIMARY, "")),
         );
     restore.silent_step(text::wait_for_primary(), wait);
 
@@ -344,16 +373,18 @@ fn promote(restore: &mut Restore, layout: &Layout<'_>, store: &StoreLayout<'_>) 
         false => ("", ""),
     };
     let lines = store.groups.iter().map(|group| {
-        let folder = if group.elects {
+        let folder = if group.has_election {
             "patroni"
         } else {
             "postgresql"
         };
         let script = format!("/etc/{folder}/post_bootstrap.sh{argument}");
-        run(group.first, &["sh"], script)
+        run(group.restored_member, &["sh"], script)
     });
     let title = format!("set the current passwords{also}");
-    let passwords = store.step("set-passwords", Change, title).with(lines);
+    let passwords = store
+        .step("set-passwords", Change, title)
+        .with_actions(lines);
     match has_replicas {
         true => restore.step(
             text::paragraph([text::without_standby(), text::set_passwords()]),
@@ -365,10 +396,14 @@ fn promote(restore: &mut Restore, layout: &Layout<'_>, store: &StoreLayout<'_>) 
 
     if store.is_sharded() {
         let title = format!("the groups of {name} agree on every transaction");
-        let line = run(store.groups[0].first, &["sh"], "/etc/patroni/settle.sh");
+        let line = run(
+            store.groups[0].restored_member,
+            &["sh"],
+            "/etc/patroni/settle.sh",
+        );
         restore.step(
             text::settle_transactions(),
-            store.step("settle", Wait, title).with([line]),
+            store.step("settle", Wait, title).with_actions([line]),
         );
 
         let title = format!("the repository accepts every group of {name}");
@@ -378,15 +413,18 @@ fn promote(restore: &mut Restore, layout: &Layout<'_>, store: &StoreLayout<'_>) 
         });
         restore.step(
             text::accept_groups(),
-            store.step("accept-groups", Wait, title).with(lines),
+            store.step("accept-groups", Wait, title).with_actions(lines),
         );
     }
-    if !store.tasks.is_empty() {
+    if !store.setup_tasks.is_empty() {
         let step = store.step(
             "setup-tasks",
             Change,
             format!("run the setup tasks of {name}"),
         );
-        restore.step(text::run_setup_tasks(), step.with(store.run_setup_tasks()));
+        restore.step(
+            text::run_setup_tasks(),
+            step.with_actions(store.run_setup_tasks()),
+        );
     }
 }

@@ -1,6 +1,6 @@
 //! The restore of all stores on empty hosts.
 
-use super::actions::{BACKUPS, Program, instead, manual, repeat, run, start};
+use super::actions::{BACKUPS, Program, manual_instruction, repeat, run, run_one_off, start};
 use super::{Restore, list_times, postgres, snapshot, text};
 use crate::literal::Name;
 use crate::localization::Words;
@@ -12,7 +12,7 @@ use crate::product::backups::layout::{Layout, StoreLayout};
 const FETCH: Program = &["python3", "/etc/backups/offsite.py", "fetch-site"];
 const OFFSITE: Program = &["python3", "/etc/backups/offsite.py"];
 
-pub(in crate::product::backups) fn site_lost(layout: &Layout<'_>) -> Restore {
+pub(in crate::product::backups) fn site_restore(layout: &Layout<'_>) -> Restore {
     let mut restore = Restore::new(
         "site-lost".to_owned(),
         text::site_title(),
@@ -26,13 +26,13 @@ pub(in crate::product::backups) fn site_lost(layout: &Layout<'_>) -> Restore {
     if layout.stores.iter().any(StoreLayout::is_sharded) {
         parameters.push("point:found");
     }
-    restore.command("restore-site", layout.folder, &parameters.join(" "));
+    restore.begin_command("restore-site", layout.folder, &parameters.join(" "));
 
     if layout.has_storage_class {
         let advice = text::site_without_storage_class(layout.folder);
         restore.manual_step(Instruction::text_only(advice));
     }
-    restore.manual_step(Instruction::text_only(secrets(layout)));
+    restore.manual_step(Instruction::text_only(secrets_instruction(layout)));
     restore.step(
         text::set_up_hosts(),
         AutomatedStep::new("set-up", SetUp, "set up the empty hosts"),
@@ -41,8 +41,8 @@ pub(in crate::product::backups) fn site_lost(layout: &Layout<'_>) -> Restore {
     manual_open_backups(&mut restore, layout);
     for store in &layout.stores {
         match store.groups.is_empty() {
-            true => snapshot::on_empty_hosts(&mut restore, layout, store),
-            false => postgres::on_empty_hosts(&mut restore, layout, store),
+            true => snapshot::site_restore_steps(&mut restore, layout, store),
+            false => postgres::site_restore_steps(&mut restore, layout, store),
         }
     }
     restore.step(
@@ -50,7 +50,7 @@ pub(in crate::product::backups) fn site_lost(layout: &Layout<'_>) -> Restore {
         AutomatedStep::new("deploy", Deploy, "start all other components"),
     );
     let backups = AutomatedStep::new("new-backups", Change, "back up each store")
-        .with(layout.stores.iter().map(|store| repeat(&store.backup)));
+        .with_actions(layout.stores.iter().map(|store| repeat(&store.backup)));
     restore.step(text::back_up_all(), backups);
     if let Some(offsite) = layout.offsite {
         leave_offsite_copy(&mut restore, layout, offsite);
@@ -73,8 +73,10 @@ fn leave_offsite_copy(restore: &mut Restore, layout: &Layout<'_>, offsite: &Name
     );
     let remind = run(offsite, &[OFFSITE, &["remind", &command]].concat(), "");
     let title = "ask who owns the off-site copy";
-    restore.automated([AutomatedStep::new("offsite-owner", Change, title).with([remind])]);
-    restore.manual_step(manual(text::take_over_offsite(), [take_over]));
+    restore.automated_steps([
+        AutomatedStep::new("offsite-owner", Change, title).with_actions([remind])
+    ]);
+    restore.manual_step(manual_instruction(text::take_over_offsite(), [take_over]));
 }
 
 fn explanation(layout: &Layout<'_>) -> Words {
@@ -89,7 +91,7 @@ fn explanation(layout: &Layout<'_>) -> Words {
     text::paragraph(parts)
 }
 
-fn secrets(layout: &Layout<'_>) -> Words {
+fn secrets_instruction(layout: &Layout<'_>) -> Words {
     let mut parts = vec![text::put_back_secrets(
         &layout.secrets_file,
         layout.folder,
@@ -104,10 +106,10 @@ fn secrets(layout: &Layout<'_>) -> Words {
 fn open_backups(restore: &mut Restore, layout: &Layout<'_>) {
     // COMPAT(0.5.0): not an argument, which its program would refuse when its restore is resumed.
     let fetch = [&["env", "RECOVERY_TARGET=<to>"], FETCH].concat();
-    restore.automated(layout.offsite.map(|offsite| {
+    restore.automated_steps(layout.offsite.map(|offsite| {
         AutomatedStep::new("download", Change, "download the off-site copy")
             .attached()
-            .with([instead(offsite, &fetch, "<offsite> <monthly>")])
+            .with_actions([run_one_off(offsite, &fetch, "<offsite> <monthly>")])
     }));
     let title = "start the repository, and open the backups";
     let open = [
@@ -115,24 +117,29 @@ fn open_backups(restore: &mut Restore, layout: &Layout<'_>) {
         run(layout.repository, BACKUPS, "check"),
     ];
     let find = layout.stores.iter().map(|store| match store.is_sharded() {
-        true => postgres::choose_point(store, "<to>"),
+        true => postgres::choose_restore_point(store, "<to>"),
         false => snapshot::find_backup(layout, store),
     });
-    restore.automated([
-        AutomatedStep::new("open-backups", Change, title).with(open),
-        AutomatedStep::new("has-backups", Check, "every store has a backup").with(find),
+    restore.automated_steps([
+        AutomatedStep::new("open-backups", Change, title).with_actions(open),
+        AutomatedStep::new("has-backups", Check, "every store has a backup").with_actions(find),
     ]);
 }
 
 fn manual_open_backups(restore: &mut Restore, layout: &Layout<'_>) {
     let repository = layout.repository;
-    restore.manual_step(manual(text::start_repository(), [start(repository)]));
-    let download = layout.offsite.map(|offsite| instead(offsite, FETCH, ""));
+    restore.manual_step(manual_instruction(
+        text::start_repository(),
+        [start(repository)],
+    ));
+    let download = layout
+        .offsite
+        .map(|offsite| run_one_off(offsite, FETCH, ""));
     restore.manual_step(match layout.is_in_bucket {
-        true => manual(text::take_over(), [run(repository, BACKUPS, "take-over")]),
-        false => manual(text::load_offsite(), download),
+        true => manual_instruction(text::take_over(), [run(repository, BACKUPS, "take-over")]),
+        false => manual_instruction(text::load_offsite(), download),
     });
-    let mut check = manual(
+    let mut check = manual_instruction(
         text::check_repository(),
         [run(repository, BACKUPS, "check")],
     );

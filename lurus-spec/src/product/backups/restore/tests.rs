@@ -3,7 +3,7 @@ use crate::fixture::{NODES, plan};
 use crate::literal::Name;
 use crate::model::{Described as _, ImageRef};
 use crate::plan::{Procedure, checked};
-use crate::product::backups::tests::{WITH, full_cluster};
+use crate::product::backups::tests::{PGBACKREST_IMAGE, full_cluster};
 use crate::product::backups::{Backups, Bucket};
 use crate::product::service::Service;
 
@@ -12,7 +12,7 @@ fn with_volumes(change: impl FnOnce(Backups) -> Backups) -> Cluster {
         .on([NODES[0]])
         .user(1000)
         .volume("uploads", "/app/uploads", "1GiB");
-    let mut cluster = full_cluster(WITH, |backups| {
+    let mut cluster = full_cluster(PGBACKREST_IMAGE, |backups| {
         change(backups.of(&web.reference()).disk("30GiB"))
     });
     cluster.add(web);

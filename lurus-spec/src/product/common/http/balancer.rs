@@ -13,7 +13,7 @@ use crate::product::common::http::route::Route;
 use crate::report::{Origin, Report};
 
 /// The path at which each instance reports its own health.
-pub(in crate::product) const HEALTHY: &str = "/healthz";
+pub(in crate::product) const HEALTH_PATH: &str = "/healthz";
 
 /// Seconds between two readiness checks of a server, by a balancer that makes them.
 pub(in crate::product) const CHECK_INTERVAL: u64 = 5;
@@ -24,7 +24,8 @@ pub(in crate::product) fn local_readiness<'a>(
     proxy: &Name,
     service: &EndpointRef,
 ) -> Option<&'a str> {
-    let ResolvedEndpoint::Colocated { group, port } = lowering.reached(proxy, service)? else {
+    let ResolvedEndpoint::Colocated { group, port } = lowering.resolve_endpoint(proxy, service)?
+    else {
         return None;
     };
     lowering
@@ -69,7 +70,7 @@ pub(in crate::product) fn crosses_hosts(
 }
 
 /// Ends a connection 25 s after it sent something to a lost host. Keepalive does not cover that.
-pub(in crate::product) fn retransmissions() -> KernelSetting {
+pub(in crate::product) fn retransmission_limit() -> KernelSetting {
     KernelSetting {
         key: "net.ipv4.tcp_retries2",
         value: "6".to_owned(),
@@ -78,7 +79,7 @@ pub(in crate::product) fn retransmissions() -> KernelSetting {
 }
 
 /// The endpoints to which a sticky route leads.
-pub(in crate::product) fn sticky<'r>(
+pub(in crate::product) fn sticky_endpoints<'r>(
     routes: impl Iterator<Item = &'r Route>,
 ) -> BTreeSet<EndpointRef> {
     let sticky = routes.filter(|route| route.sticky);
@@ -100,7 +101,7 @@ pub(in crate::product) fn needs<'r>(
 }
 
 /// A time in the format of Nginx and Caddy.
-pub(in crate::product) fn time(duration: Duration) -> String {
+pub(in crate::product) fn format_duration(duration: Duration) -> String {
     let millis = duration.as_millis();
     if millis.is_multiple_of(1000) {
         format!("{}s", millis / 1000)
@@ -110,7 +111,7 @@ pub(in crate::product) fn time(duration: Duration) -> String {
 }
 
 /// Lets programs without root listen on ports from this one on.
-pub(in crate::product) fn low_ports(lowest: u16) -> KernelSetting {
+pub(in crate::product) fn allow_low_ports(lowest: u16) -> KernelSetting {
     KernelSetting {
         key: "net.ipv4.ip_unprivileged_port_start",
         value: lowest.to_string(),
@@ -127,7 +128,7 @@ pub(in crate::product) struct BalancerRoute<'v> {
     pub(in crate::product) requests: String,
     pub(in crate::product) balancer: &'v Name,
     /// How long the balancer waits, and where that was set.
-    pub(in crate::product) waits: Setting<Duration>,
+    pub(in crate::product) idle_timeout: Setting<Duration>,
 }
 
 /// The `explain` text of [`check_http_protocol`].
@@ -173,7 +174,7 @@ pub(in crate::product) fn check_http_protocol<'v>(
 }
 
 /// Finds two routes for one path. `path` returns the text that the balancer compares, `named` the text for findings.
-pub(in crate::product) fn once<'v>(
+pub(in crate::product) fn check_unique_paths<'v>(
     rule: &Rule,
     routes: impl Iterator<Item = &'v Route>,
     path: impl Fn(&Route) -> String,
@@ -212,21 +213,21 @@ pub(in crate::product) fn check_idle_timeout<'v>(
             competitors,
             requests,
             balancer,
-            waits,
+            idle_timeout: waits,
         } = forwarded;
         let (waits, origin) = waits.into_parts();
         let wanted = declared.get(&route.to.component).and_then(|declaration| {
             let endpoint = declaration.endpoint(&route.to.endpoint)?;
-            route.slowest(endpoint, competitors.iter().copied())
+            route.max_response_time(endpoint, competitors.iter().copied())
         });
         let Some(longest) = wanted.filter(|wanted| waits < wanted.value) else {
             continue;
         };
         let wanted = longest.value;
-        let behind = &route.to.component;
+        let backend = &route.to.component;
         report.push(
             rule.error(format!(
-                "`{balancer}` gives up after {waits}, but `{behind}` may take {wanted}"
+                "`{balancer}` gives up after {waits}, but `{backend}` may take {wanted}"
             ))
             .primary(
                 origin,
@@ -234,17 +235,17 @@ pub(in crate::product) fn check_idle_timeout<'v>(
             )
             .secondary(
                 longest.origin.clone(),
-                format!("`{behind}` may take {wanted}"),
+                format!("`{backend}` may take {wanted}"),
             )
             .help(format!(
-                "write `.timeout(\"{wanted}\")` on the route, or lower the timeout of `{behind}`"
+                "write `.timeout(\"{wanted}\")` on the route, or lower the timeout of `{backend}`"
             )),
         );
     }
 }
 
 /// Finds a balancer that stops before the requests that run have ended.
-pub(in crate::product) fn drains<'v>(
+pub(in crate::product) fn check_drain_timeout<'v>(
     view: &View<'_>,
     rule: &Rule,
     drain: Option<&Setting<Duration>>,
@@ -259,20 +260,29 @@ pub(in crate::product) fn drains<'v>(
     let slow = routes.filter_map(|forwarded| {
         let to = &forwarded.route.to;
         let endpoint = declared.get(&to.component)?.endpoint(&to.endpoint)?;
-        let beside = forwarded.competitors.iter().copied();
-        let takes = forwarded.route.slowest(endpoint, beside)?;
-        (takes.value > drain.value).then_some((takes, &to.component, forwarded.balancer))
+        let competitors = forwarded.competitors.iter().copied();
+        let response_time = forwarded.route.max_response_time(endpoint, competitors)?;
+        (response_time.value > drain.value).then_some((
+            response_time,
+            &to.component,
+            forwarded.balancer,
+        ))
     });
-    let Some((takes, behind, balancer)) = slow.max_by_key(|(takes, ..)| takes.value) else {
+    let Some((response_time, backend, balancer)) =
+        slow.max_by_key(|(response_time, ..)| response_time.value)
+    else {
         return;
     };
-    let (longest, ends) = (takes.value, drain.value);
+    let (longest, drain_time) = (response_time.value, drain.value);
     report.push(
         rule.warning(format!("stopping `{balancer}` cuts off long requests"))
-            .primary(drain.origin.clone(), format!("the drain ends after {ends}"))
+            .primary(
+                drain.origin.clone(),
+                format!("the drain ends after {drain_time}"),
+            )
             .secondary(
-                takes.origin.clone(),
-                format!("`{behind}` may take {longest}"),
+                response_time.origin.clone(),
+                format!("`{backend}` may take {longest}"),
             )
             .help(format!(
                 "leave `.drain` out, or write `.drain(\"{longest}\")`"

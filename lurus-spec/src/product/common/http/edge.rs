@@ -33,7 +33,7 @@ impl AccessOptions<'_> {
     }
 
     /// Only the edge's own configuration has these: firewalls and platforms get IPv4.
-    fn ipv6(self) -> BTreeSet<IpNetwork> {
+    fn ipv6_networks(self) -> BTreeSet<IpNetwork> {
         let networks = self.proxies.iter().map(|set| set.value);
         networks
             .filter(|network| network.ipv4().is_none())
@@ -47,15 +47,15 @@ impl AccessOptions<'_> {
             .proxies
             .into_iter()
             .map(|network| network.to_string());
-        ipv4.chain(self.ipv6().iter().map(ToString::to_string))
+        ipv4.chain(self.ipv6_networks().iter().map(ToString::to_string))
             .collect()
     }
 
     /// States the networks that [`Access`] lacks.
     pub(in crate::product) fn describe(self, details: &mut Details) {
-        let mut own = details.about(&self.meta.name.value, Kind::Reach);
-        for network in self.ipv6() {
-            own.allows(&format!("forwarded addresses from {network}"));
+        let mut writer = details.fact_writer(&self.meta.name.value, Kind::Reach);
+        for network in self.ipv6_networks() {
+            writer.allows(&format!("forwarded addresses from {network}"));
         }
     }
 
@@ -105,15 +105,15 @@ impl AccessOptions<'_> {
 
 /// Finds a redirect after which a client comes back to the same name. `next` returns the served name that answers for a name,
 /// and where it redirects to, if it does.
-pub(in crate::product) fn redirect_loop<'a>(
+pub(in crate::product) fn check_redirect_loop<'a>(
     rule: &Rule,
     from: &DomainName,
     to: &'a Setting<DomainName>,
     next: impl Fn(&DomainName) -> Option<(&'a DomainName, &'a DomainName)>,
     report: &mut Report,
 ) {
-    let (mut asked, mut passed) = (&to.value, Vec::new());
-    while let Some((served, further)) = next(asked) {
+    let (mut requested_name, mut visited) = (&to.value, Vec::new());
+    while let Some((served, next_target)) = next(requested_name) {
         if served == from {
             report.push(
                 rule.error(format!("the redirect from {from} is a loop"))
@@ -122,15 +122,15 @@ pub(in crate::product) fn redirect_loop<'a>(
             );
             return;
         }
-        if passed.contains(&served) {
+        if visited.contains(&served) {
             return;
         }
-        passed.push(served);
-        asked = further;
+        visited.push(served);
+        requested_name = next_target;
     }
 }
 
-const PRIVATE: [&str; 12] = [
+const PRIVATE_SUFFIXES: [&str; 12] = [
     "arpa",
     "corp",
     "home",
@@ -148,5 +148,5 @@ const PRIVATE: [&str; 12] = [
 /// Whether a name cannot be in the public DNS.
 pub(in crate::product) fn is_private(name: &str) -> bool {
     name.rsplit_once('.')
-        .is_none_or(|(_, last)| PRIVATE.contains(&last))
+        .is_none_or(|(_, last)| PRIVATE_SUFFIXES.contains(&last))
 }

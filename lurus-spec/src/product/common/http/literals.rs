@@ -27,7 +27,7 @@ literal! {
 
 literal! {
     /// Directives or blocks of Nginx: `limit_rate 1m;`, `location = /robots.txt { return 204; }`. Line breaks and comments are dropped.
-    pub struct NginxDirective(check_directive, on_one_line);
+    pub struct NginxDirective(check_directive, minify);
 }
 
 /// Nginx reads no word of more than 4,096 bytes.
@@ -35,8 +35,8 @@ const MAX_TOKEN_LENGTH: usize = 4000;
 
 fn check_header_name(text: &str) -> Result<(), LiteralError> {
     let refuse = |why| Err(LiteralError::not_a("the name of a header", text, why));
-    let fits = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
-    if !(1..=60).contains(&text.len()) || !text.bytes().all(fits) {
+    let is_valid = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
+    if !(1..=60).contains(&text.len()) || !text.bytes().all(is_valid) {
         return refuse("write at most 60 letters, digits and `-`, such as `X-Frame-Options`");
     }
     match text.to_ascii_lowercase().as_str() {
@@ -53,7 +53,8 @@ fn check_header_name(text: &str) -> Result<(), LiteralError> {
 
 fn check_header_value(text: &str) -> Result<(), LiteralError> {
     let is_line = text.bytes().all(|byte| (b' '..=b'~').contains(&byte));
-    if is_line && (1..=3000).contains(&text.len()) && escaped(text).len() <= MAX_TOKEN_LENGTH {
+    if is_line && (1..=3000).contains(&text.len()) && escape_quoted(text).len() <= MAX_TOKEN_LENGTH
+    {
         return Ok(());
     }
     let why = "write one line of ASCII, of at most 3,000 characters";
@@ -61,10 +62,10 @@ fn check_header_value(text: &str) -> Result<(), LiteralError> {
 }
 
 fn check_login_name(text: &str) -> Result<(), LiteralError> {
-    let fits = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
+    let is_valid = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
     if text.starts_with(|c: char| c.is_ascii_lowercase())
         && text.len() <= 20
-        && text.bytes().all(fits)
+        && text.bytes().all(is_valid)
     {
         return Ok(());
     }
@@ -89,7 +90,7 @@ fn check_page(text: &str) -> Result<(), LiteralError> {
 }
 
 /// Without a byte-order mark, comments, line breaks and indentation. Spaces within a line stay, so that a released description keeps its files.
-fn on_one_line(text: &str) -> String {
+fn minify(text: &str) -> String {
     let (mut line, mut rest) = (String::new(), text_file::content(text));
     while let Some(first) = rest.chars().next() {
         let length = match first {
@@ -162,7 +163,7 @@ impl Page {
     pub(in crate::product) fn parts(&self) -> Vec<String> {
         let mut parts = vec![String::new()];
         for c in text_file::content(self.as_str()).chars() {
-            let c = escaped(c.encode_utf8(&mut [0; 4]));
+            let c = escape_quoted(c.encode_utf8(&mut [0; 4]));
             match parts.last_mut() {
                 Some(last) if last.len() + c.len() <= MAX_TOKEN_LENGTH => *last += &c,
                 Some(_) | None => parts.push(c),
@@ -173,7 +174,7 @@ impl Page {
 }
 
 /// A text as Nginx reads it between double quotes. It has no escape for `$`, so the configuration defines the variable `dollar`.
-pub(in crate::product) fn escaped(text: &str) -> String {
+pub(in crate::product) fn escape_quoted(text: &str) -> String {
     let mut all = String::new();
     for c in text.chars() {
         match c {

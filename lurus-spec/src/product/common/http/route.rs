@@ -85,7 +85,7 @@ fn check_route_path(text: &str) -> Result<(), LiteralError> {
 #[derive(Clone, Debug)]
 pub struct VirtualHost {
     pub(in crate::product) name: DomainName,
-    pub(in crate::product) below: bool,
+    pub(in crate::product) includes_subdomains: bool,
     pub(in crate::product) routes: Vec<Route>,
     pub(in crate::product) denied: Vec<Setting<RoutePath>>,
     pub(in crate::product) redirect: Option<Setting<DomainName>>,
@@ -140,7 +140,7 @@ impl VirtualHost {
         }
         Self {
             name: name.unwrap_or_else(|| checked("unnamed.invalid")),
-            below: false,
+            includes_subdomains: false,
             routes: Vec::new(),
             denied: Vec::new(),
             redirect: None,
@@ -156,7 +156,7 @@ impl VirtualHost {
     /// takes precedence. The certificate has to cover `*.shop.example.com` too.
     #[must_use]
     pub fn below(mut self) -> Self {
-        self.below = true;
+        self.includes_subdomains = true;
         self
     }
 
@@ -405,7 +405,7 @@ impl VirtualHost {
         HttpSite {
             name: Some(self.name.clone()),
             routes: self.routes.iter().map(Route::http_route).collect(),
-            denied: self
+            denied_prefixes: self
                 .denied
                 .iter()
                 .map(|path| path.value.to_string())
@@ -438,7 +438,9 @@ impl VirtualHost {
 
     /// The names that it serves: its own and, if it has them, all below it.
     pub(in crate::product) fn names(&self) -> Vec<CertificateName> {
-        let below = self.below.then(|| checked(&format!("*.{}", self.name)));
+        let below = self
+            .includes_subdomains
+            .then(|| checked(&format!("*.{}", self.name)));
         [checked(self.name.as_str())]
             .into_iter()
             .chain(below)
@@ -499,28 +501,34 @@ impl Route {
 
     /// The longest time that a request of this route may have to wait for the next part of an answer from an endpoint. If the
     /// endpoint forwards requests to other services, paths that a longer route in `routes` matches do not count.
-    pub(in crate::product) fn slowest<'e, 'r>(
+    pub(in crate::product) fn max_response_time<'e, 'r>(
         &self,
         endpoint: &'e Endpoint,
         routes: impl Iterator<Item = &'r Route> + Clone,
     ) -> Option<&'e Setting<Duration>> {
-        let own = self.path.as_str();
-        let comes = |path: &str| {
-            let rivals = routes
+        let own_path = self.path.as_str();
+        let is_routed_here = |path: &str| {
+            let competitors = routes
                 .clone()
                 .filter(|route| self.is_prefix() && route.is_prefix());
-            let mut finer = rivals.map(|route| route.path.as_str());
-            path.starts_with(own)
-                && !finer.any(|finer| finer.len() > own.len() && path.starts_with(finer))
+            let mut competing_path = competitors.map(|route| route.path.as_str());
+            path.starts_with(own_path)
+                && !competing_path.any(|competing_path| {
+                    competing_path.len() > own_path.len() && path.starts_with(competing_path)
+                })
         };
-        let ways = &endpoint.hands_on;
-        let whole = ways.iter().filter(|way| own.starts_with(&way.path));
-        let parts = ways.iter().filter(|way| comes(&way.path));
+        let onward_routes = &endpoint.forwarded_routes;
+        let whole = onward_routes
+            .iter()
+            .filter(|onward_route| own_path.starts_with(&onward_route.path));
+        let parts = onward_routes
+            .iter()
+            .filter(|onward_route| is_routed_here(&onward_route.path));
         whole
-            .max_by_key(|way| way.path.len())
+            .max_by_key(|onward_route| onward_route.path.len())
             .into_iter()
             .chain(parts)
-            .map(|way| &way.idle_timeout)
+            .map(|onward_route| &onward_route.idle_timeout)
             .chain(&endpoint.patience)
             .max_by_key(|timeout| timeout.value)
     }
@@ -545,7 +553,11 @@ impl fmt::Display for VirtualHost {
         routes.extend(headers.map(|(name, value)| format!("{name}: {value}")));
         routes.extend(self.maintenance.iter().map(|_| "in maintenance".to_owned()));
         routes.extend(self.directives.iter().map(|set| set.value.to_string()));
-        let below = if self.below { " and below" } else { "" };
+        let below = if self.includes_subdomains {
+            " and below"
+        } else {
+            ""
+        };
         write!(f, "{}{below} ({})", self.name, routes.join(", "))
     }
 }
@@ -554,7 +566,7 @@ impl Nested for VirtualHost {
     fn leaves(&self, leaves: &mut Leaves) {
         let Self {
             name,
-            below,
+            includes_subdomains,
             routes,
             denied,
             redirect,
@@ -565,9 +577,9 @@ impl Nested for VirtualHost {
             refused: _,
         } = self;
         leaves.name(name);
-        leaves.flag("below", *below);
+        leaves.flag("below", *includes_subdomains);
         for route in routes {
-            leaves.within("route", &|leaves| route.leaves(leaves));
+            leaves.add_nested("route", &|leaves| route.leaves(leaves));
         }
         leaves.settings("deny", denied);
         leaves.setting("redirects_to", redirect);
@@ -637,7 +649,7 @@ impl Nested for Route {
             origin,
             refused: _,
         } = self;
-        leaves.at(origin);
+        leaves.set_origin(origin);
         leaves.key(&self.paths());
         leaves.value("", to);
         // The key has its brackets escaped.

@@ -3,8 +3,11 @@
 use crate::component::FreeText;
 
 /// Why a text seems to contain a secret.
-pub(in crate::product) fn evidence(variable: Option<&str>, text: &str) -> Option<&'static str> {
-    let is_named = |name| names_secret(name) || names_key(name);
+pub(in crate::product) fn secret_evidence(
+    variable: Option<&str>,
+    text: &str,
+) -> Option<&'static str> {
+    let is_named = |name| is_secret_name(name) || is_key_name(name);
     if has_url_password(text) {
         Some("this URL contains a user and a password")
     } else if has_private_key(text) {
@@ -38,8 +41,8 @@ fn is_public(words: &[String]) -> bool {
         .any(|word| matches!(word.as_str(), "public" | "publishable" | "pub"))
 }
 
-fn names_secret(name: &str) -> bool {
-    const ENDS: [&str; 16] = [
+fn is_secret_name(name: &str) -> bool {
+    const SECRET_SUFFIXES: [&str; 16] = [
         "password",
         "passwd",
         "passphrase",
@@ -63,14 +66,15 @@ fn names_secret(name: &str) -> bool {
         .last()
         .is_some_and(|last| matches!(last.as_str(), "bypass" | "compass"));
     let is_public_key = is_public(&words) && (joined.ends_with("key") || joined.ends_with("token"));
-    ENDS.iter().any(|end| joined.ends_with(end)) && !is_other && !is_public_key
+    SECRET_SUFFIXES.iter().any(|end| joined.ends_with(end)) && !is_other && !is_public_key
 }
 
 /// `STRIPE_KEY`. Only for variables: in files, most keys are those of maps.
-fn names_key(name: &str) -> bool {
-    const HARMLESS: [&str; 6] = ["cache", "partition", "primary", "routing", "site", "sort"];
+fn is_key_name(name: &str) -> bool {
+    const NON_SECRET_KEY_KINDS: [&str; 6] =
+        ["cache", "partition", "primary", "routing", "site", "sort"];
     let words = split_words(name);
-    matches!(&words[..], [.., kind, last] if last == "key" && !HARMLESS.contains(&kind.as_str()))
+    matches!(&words[..], [.., kind, last] if last == "key" && !NON_SECRET_KEY_KINDS.contains(&kind.as_str()))
         && !is_public(&words)
 }
 
@@ -91,12 +95,14 @@ fn is_placeholder(text: &str) -> bool {
 
 /// Numbers, switches, paths and URLs are no secrets, whatever their name: `MAX_TOKEN=4096`.
 fn may_be_secret(text: &str) -> bool {
-    const SWITCHES: [&str; 13] = [
+    const BOOLEAN_WORDS: [&str; 13] = [
         "true", "false", "yes", "no", "on", "off", "none", "null", "nil", "enabled", "disabled",
         "required", "optional",
     ];
     let is_number = text.len() < 8 && text.bytes().all(|byte| byte.is_ascii_digit());
-    let is_switch = SWITCHES.iter().any(|word| text.eq_ignore_ascii_case(word));
+    let is_switch = BOOLEAN_WORDS
+        .iter()
+        .any(|word| text.eq_ignore_ascii_case(word));
     let is_location = text.starts_with('/') || text.starts_with("./") || text.contains("://");
     text.contains(char::is_alphanumeric)
         && !(is_number || is_switch || is_location || is_placeholder(text))
@@ -110,7 +116,7 @@ fn has_assignment(text: &str) -> bool {
     let ends_value = |c: char| c.is_whitespace() || "\"'&;,}".contains(c);
     text.match_indices(['=', ':']).any(|(at, _)| {
         let before = text[..at].trim_end_matches(' ').trim_end_matches(QUOTES);
-        if !before.rsplit(ends_name).next().is_some_and(names_secret) {
+        if !before.rsplit(ends_name).next().is_some_and(is_secret_name) {
             return false;
         }
         let after = text[at + 1..].trim_start_matches(['>', ' ']);
@@ -140,7 +146,7 @@ fn has_argument(text: &str) -> bool {
             let is_flag = name.starts_with("--")
                 && !name.starts_with("--no-")
                 && !name.contains('=')
-                && names_secret(name);
+                && is_secret_name(name);
             let is_directive =
                 words.len() == 2 && matches!(name, "password" | "requirepass" | "masterauth");
             let is_header = name == "Bearer" && value.len() >= 16;
@@ -153,7 +159,7 @@ fn has_argument(text: &str) -> bool {
 
 /// Tokens of GitHub, GitLab, Slack and Stripe, and keys of age.
 fn has_known_token(text: &str) -> bool {
-    const PREFIXES: [&str; 7] = [
+    const TOKEN_PREFIXES: [&str; 7] = [
         "ghp_",
         "github_pat_",
         "glpat-",
@@ -163,7 +169,9 @@ fn has_known_token(text: &str) -> bool {
         "AGE-SECRET-KEY-",
     ];
     let mut words = text.split(|c: char| !c.is_ascii_alphanumeric() && !"_-".contains(c));
-    words.any(|word| word.len() >= 24 && PREFIXES.iter().any(|prefix| word.starts_with(prefix)))
+    words.any(|word| {
+        word.len() >= 24 && TOKEN_PREFIXES.iter().any(|prefix| word.starts_with(prefix))
+    })
 }
 
 /// `-----BEGIN RSA PRIVATE KEY-----`
@@ -179,8 +187,8 @@ pub(in crate::product) fn has_private_key(text: &str) -> bool {
 /// `scheme://user:password@…`
 pub(in crate::product) fn has_url_password(text: &str) -> bool {
     text.split("://").skip(1).any(|rest| {
-        let ends = |c: char| c.is_whitespace() || "/?#,\"".contains(c);
-        let authority = rest.split(ends).next().unwrap_or(rest);
+        let is_delimiter = |c: char| c.is_whitespace() || "/?#,\"".contains(c);
+        let authority = rest.split(is_delimiter).next().unwrap_or(rest);
         authority
             .rsplit_once('@')
             .and_then(|(login, _)| login.split_once(':'))

@@ -3,18 +3,18 @@
 use crate::model::leaves::short_digest;
 
 /// The URL or the path of a webhook, which is often its only credential. Only its server and short words stay.
-pub(in crate::product) fn without_tokens(url: &str) -> String {
+pub(in crate::product) fn redact_tokens(url: &str) -> String {
     let is_word = |word: &str| {
         word.len() <= 12
             && word
                 .chars()
                 .all(|c| c.is_ascii_lowercase() || "-_".contains(c))
     };
-    in_url(url, &|word| word.len() > 3 && !is_word(word))
+    redact_url(url, &|word| word.len() > 3 && !is_word(word))
 }
 
 /// Hides the login of a URL, and some of the words after its server.
-pub(in crate::product) fn in_url(url: &str, is_secret: &dyn Fn(&str) -> bool) -> String {
+pub(in crate::product) fn redact_url(url: &str, is_secret: &dyn Fn(&str) -> bool) -> String {
     let scheme = url.find("://").filter(|_| !url.starts_with('/'));
     let (scheme, rest) = url.split_at(scheme.map_or(0, |at| at + 3));
     let (server, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));

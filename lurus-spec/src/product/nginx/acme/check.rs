@@ -21,9 +21,10 @@ unless the description keeps Nginx there."#,
 };
 
 /// How many certificates Let's Encrypt issues for the same names in a week.
-const WEEKLY: usize = 5;
+const WEEKLY_RATE_LIMIT: usize = 5;
 
-const PROVIDE: &str = "provide the certificate, with `.certificate(…)` in place of `.acme(…)`";
+const PROVIDE_CERTIFICATE_HELP: &str =
+    "provide the certificate, with `.certificate(…)` in place of `.acme(…)`";
 
 fn check(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
@@ -45,7 +46,7 @@ fn check(view: &View<'_>, report: &mut Report) {
             continue;
         };
         for covered in nginx.acme.iter().flat_map(|set| &set.value.names) {
-            if let Some(finding) = of_name(nginx, covered) {
+            if let Some(finding) = name_finding(nginx, covered) {
                 report.push(finding);
             }
         }
@@ -59,7 +60,9 @@ fn check(view: &View<'_>, report: &mut Report) {
                 ISSUABLE
                     .error(format!("the CA cannot reach `{name}` on port 80"))
                     .primary(port.origin.clone(), "it connects to no other port")
-                    .help(format!("remove `.http_port(…)`, or {PROVIDE}")),
+                    .help(format!(
+                        "remove `.http_port(…)`, or {PROVIDE_CERTIFICATE_HELP}"
+                    )),
             );
         }
         if let Some(url) = nginx
@@ -75,11 +78,11 @@ fn check(view: &View<'_>, report: &mut Report) {
             );
         }
         let instances = nginx.meta.hosts().len();
-        if nginx.acme_directory.is_none() && instances >= WEEKLY - 1 {
+        if nginx.acme_directory.is_none() && instances >= WEEKLY_RATE_LIMIT - 1 {
             let title = format!(
-                "`{name}` orders {instances} certificates, and Let's Encrypt issues {WEEKLY} a week"
+                "`{name}` orders {instances} certificates, and Let's Encrypt issues {WEEKLY_RATE_LIMIT} a week"
             );
-            let finding = if instances > WEEKLY {
+            let finding = if instances > WEEKLY_RATE_LIMIT {
                 ISSUABLE.error(title)
             } else {
                 ISSUABLE.warning(title)
@@ -87,7 +90,9 @@ fn check(view: &View<'_>, report: &mut Report) {
             report.push(
                 finding
                     .primary(first.origin.clone(), "one for each instance")
-                    .help(format!("run it on three hosts, or {PROVIDE}")),
+                    .help(format!(
+                        "run it on three hosts, or {PROVIDE_CERTIFICATE_HELP}"
+                    )),
             );
         }
         for (_, target) in view
@@ -104,13 +109,13 @@ fn check(view: &View<'_>, report: &mut Report) {
                         target.origin.clone(),
                         "only the edge of this target itself gets them",
                     )
-                    .help(PROVIDE),
+                    .help(PROVIDE_CERTIFICATE_HELP),
             );
         }
     }
 }
 
-fn of_name(nginx: &Nginx, covered: &Setting<CertificateName>) -> Option<Diagnostic> {
+fn name_finding(nginx: &Nginx, covered: &Setting<CertificateName>) -> Option<Diagnostic> {
     let name = covered.value.as_str();
     let is_public_ca = nginx
         .acme_directory
@@ -119,12 +124,12 @@ fn of_name(nginx: &Nginx, covered: &Setting<CertificateName>) -> Option<Diagnost
     let (why, help) = if name.starts_with('*') {
         (
             "a wildcard cannot be validated over HTTP",
-            format!("list each name with `.covers(…)`, or {PROVIDE}"),
+            format!("list each name with `.covers(…)`, or {PROVIDE_CERTIFICATE_HELP}"),
         )
     } else if is_public_ca && is_private(name) {
         (
             "this name is not in the public DNS",
-            format!("name your own CA with `.acme_directory(…)`, or {PROVIDE}"),
+            format!("name your own CA with `.acme_directory(…)`, or {PROVIDE_CERTIFICATE_HELP}"),
         )
     } else if nginx.host_for(&name.parse().ok()?).is_none() {
         (

@@ -12,7 +12,7 @@ use crate::product::nginx::location::has_custom_upstream;
 use crate::product::nginx::{Nginx, Route, headers};
 use crate::report::Report;
 
-pub(in crate::product::nginx) const GENERATED: Rule = Rule {
+pub(in crate::product::nginx) const DUPLICATE_DIRECTIVE: Rule = Rule {
     code: "L1257",
     ensures: "Ensure a directive of your own does not repeat one that is generated for Nginx.",
     explain: r#"Nginx refuses most directives if a block has them twice. Those that follow from the description have an option. To override
@@ -23,10 +23,10 @@ manuals suggest are rarely needed, and `$proxy_add_x_forwarded_for` lets clients
 
 The names and arguments of directives are left to Nginx: `cargo xtask verify` asks it, and so does `rollout` before it changes a running edge."#,
     source: "nginx -t: directive is duplicate",
-    check: Check::Described(generated),
+    check: Check::Described(check_duplicates),
 };
 
-pub(in crate::product::nginx) const VERBATIM: Rule = Rule {
+pub(in crate::product::nginx) const LITERAL_HEADER_VALUE: Rule = Rule {
     code: "L1260",
     ensures: "Warn if the value of a response header looks like an Nginx variable.",
     explain: r#"`.header(…)` sends its value as it is written. A browser that gets the text `$http_origin` as an allowed origin refuses
@@ -34,11 +34,11 @@ the response, and the edge logs no error. Only a directive expands variables:
 
     .directive("add_header X-Request-Id $request_id always;")"#,
     source: "ngx_http_headers_module: add_header",
-    check: Check::Described(verbatim),
+    check: Check::Described(check_header_values),
 };
 
 /// The directives that have an option, or that every route sets for itself, with what to write.
-const OPTIONS: [(&str, &str); 10] = [
+const DIRECTIVES_WITH_OPTIONS: [(&str, &str); 10] = [
     (
         "client_max_body_size",
         "write `.max_body(…)` on the edge, or write the directive on a virtual host or on a route other than gRPC",
@@ -61,9 +61,9 @@ const OPTIONS: [(&str, &str); 10] = [
 ];
 
 /// Those that a block may have several times.
-const REPEATED: [&str; 4] = ["limit_conn_zone", "log_format", "map", "server"];
+const REPEATABLE_DIRECTIVES: [&str; 4] = ["limit_conn_zone", "log_format", "map", "server"];
 
-fn generated(view: &View<'_>, report: &mut Report) {
+fn check_duplicates(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
         for block in CustomDirective::all(nginx) {
             repeated_directive(&block, report);
@@ -81,7 +81,10 @@ fn repeated_directive(block: &CustomDirective<'_>, report: &mut Report) {
     {
         return;
     }
-    let help = match OPTIONS.iter().find(|(option, _)| *option == name) {
+    let help = match DIRECTIVES_WITH_OPTIONS
+        .iter()
+        .find(|(option, _)| *option == name)
+    {
         Some((_, help)) => *help,
         None if block.host.is_none() && is_in_http_block(block.nginx, name) => {
             "write it on a `VirtualHost`, or remove it if Nginx does not allow it in a `server` block"
@@ -98,8 +101,8 @@ fn repeated_directive(block: &CustomDirective<'_>, report: &mut Report) {
     // Outside a route, Nginx takes these timeouts, which then apply to the author's own locations only.
     let is_timeout = matches!(name, "proxy_read_timeout" | "proxy_send_timeout");
     let finding = match !is_timeout || block.route.is_some() {
-        true => GENERATED.error(title),
-        false => GENERATED.warning(title),
+        true => DUPLICATE_DIRECTIVE.error(title),
+        false => DUPLICATE_DIRECTIVE.warning(title),
     };
     report.push(
         finding
@@ -117,7 +120,7 @@ fn repeated_map(block: &CustomDirective<'_>, report: &mut Report) {
     let mut lines = include_str!("../nginx.conf.hbs").lines();
     if lines.any(|line| line.starts_with("    map ") && line.ends_with(&end)) {
         report.push(
-            GENERATED
+            DUPLICATE_DIRECTIVE
                 .warning(format!("the variable `{variable}` is already generated"))
                 .primary(block.origin.clone(), "only one of the two counts")
                 .help("remove this `map`, or give its variable another name"),
@@ -130,7 +133,7 @@ fn repeated_headers(block: &CustomDirective<'_>, statement: &Statement<'_>, repo
         .is_some_and(|key| key.0 != "proxy_hide_header" && generated_headers(block).contains(&key))
     {
         report.push(
-            GENERATED
+            DUPLICATE_DIRECTIVE
                 .warning(format!(
                     "the header `{}` is already generated",
                     statement.word(1)
@@ -149,11 +152,11 @@ fn repeated_headers(block: &CustomDirective<'_>, statement: &Statement<'_>, repo
 
 fn generated_headers(block: &CustomDirective<'_>) -> BTreeSet<Key> {
     let proxies = Proxies::default();
-    let mut lines = headers::of_edge(&proxies);
+    let mut lines = headers::edge_headers(&proxies);
     for host in block.hosts() {
-        lines.extend(headers::of_host(block.nginx, host));
+        lines.extend(headers::host_headers(block.nginx, host));
         if host.routes.iter().any(Route::is_grpc) {
-            lines.extend(headers::of_grpc(&proxies));
+            lines.extend(headers::grpc_headers(&proxies));
         }
     }
     Statement::parse(&lines.concat())
@@ -162,7 +165,7 @@ fn generated_headers(block: &CustomDirective<'_>) -> BTreeSet<Key> {
         .collect()
 }
 
-fn verbatim(view: &View<'_>, report: &mut Report) {
+fn check_header_values(view: &View<'_>, report: &mut Report) {
     let hosts = view
         .all::<Nginx>()
         .flat_map(|(nginx, _)| &nginx.virtual_hosts);
@@ -173,7 +176,7 @@ fn verbatim(view: &View<'_>, report: &mut Report) {
         if value.as_str().split('$').skip(1).any(begins_name) {
             let directive = format!("add_header {name} {:?} always;", value.as_str());
             report.push(
-                VERBATIM
+                LITERAL_HEADER_VALUE
                     .warning(format!("variables in the header `{name}` are not expanded"))
                     .primary(origin.clone(), "clients get this text, with its `$`")
                     .help(format!("to expand them, write `.directive({directive:?})`")),
@@ -206,7 +209,7 @@ fn is_in_http_block(nginx: &Nginx, name: &str) -> bool {
     let mut conditions = Vec::new();
     let lines = include_str!("../nginx.conf.hbs").lines();
     let mut lines = lines.skip_while(|line| *line != "http {");
-    !REPEATED.contains(&name)
+    !REPEATABLE_DIRECTIVES.contains(&name)
         && lines.any(|line| {
             if line.starts_with("{{#") {
                 conditions.push(line == "{{#if compresses}}" && nginx.compress.is_some());

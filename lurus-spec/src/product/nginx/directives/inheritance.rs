@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use crate::model::Setting;
 use crate::plan::DeniedPath;
 use crate::product::common::http::nginx_syntax::Statement;
-use crate::product::nginx::headers::NO_LOGIN;
+use crate::product::nginx::headers::STRIP_AUTHORIZATION;
 use crate::product::nginx::location::{Location, has_custom_upstream};
 use crate::product::nginx::parsed::statements;
 use crate::product::nginx::{Nginx, NginxDirective};
 
 /// The directives that Nginx inherits in this way, and of which some are generated.
-const LISTS: [&str; 5] = [
+const LIST_DIRECTIVES: [&str; 5] = [
     "add_header",
     "grpc_set_header",
     "limit_conn",
@@ -19,11 +19,13 @@ const LISTS: [&str; 5] = [
     "proxy_set_header",
 ];
 
-/// A directive of [`LISTS`], and the header or zone that it is about.
+/// A directive of [`LIST_DIRECTIVES`], and the header or zone that it is about.
 pub(super) type Key = (&'static str, String);
 
 pub(super) fn key(statement: &Statement<'_>) -> Option<Key> {
-    let list = LISTS.into_iter().find(|list| *list == statement.name())?;
+    let list = LIST_DIRECTIVES
+        .into_iter()
+        .find(|list| *list == statement.name())?;
     let subject = statement.word(1).to_ascii_lowercase();
     match (list, subject.as_str()) {
         // Their values add up.
@@ -42,22 +44,22 @@ pub(in crate::product::nginx) struct Block {
 
 impl Block {
     /// A block inside this one. `denied` are the paths that no `location` in it may serve.
-    pub(in crate::product::nginx) fn inner(
+    pub(in crate::product::nginx) fn nested_block(
         &self,
         nginx: &Nginx,
         generated: &[String],
-        written: &[Setting<NginxDirective>],
+        custom: &[Setting<NginxDirective>],
         denied: &[DeniedPath],
     ) -> Self {
-        let written = statements(written);
-        let replaced: BTreeSet<Key> = written.iter().filter_map(key).collect();
-        let own: Vec<Statement<'_>> = generated
+        let custom = statements(custom);
+        let replaced: BTreeSet<Key> = custom.iter().filter_map(key).collect();
+        let generated_statements: Vec<Statement<'_>> = generated
             .iter()
             .flat_map(|line| Statement::parse(line))
             .filter(|statement| key(statement).is_none_or(|key| !replaced.contains(&key)))
-            .chain(written)
+            .chain(custom)
             .collect();
-        self.merged(nginx, &own, denied, true)
+        self.merged(nginx, &generated_statements, denied, true)
     }
 
     fn merged(
@@ -73,7 +75,10 @@ impl Block {
             .iter()
             .any(|one| one.words == ["auth_basic", "off"])
         {
-            let removing = self.entries.iter().filter(|(_, line)| line == NO_LOGIN);
+            let removing = self
+                .entries
+                .iter()
+                .filter(|(_, line)| line == STRIP_AUTHORIZATION);
             keys.extend(removing.map(|(key, _)| key.clone()));
         }
         let lists: BTreeSet<&str> = keys.iter().map(|(list, _)| *list).collect();
@@ -92,19 +97,24 @@ impl Block {
             block.entries.extend(entry);
         }
         for statement in statements {
-            let line = block.line(nginx, statement, denied);
+            let line = block.render_statement(nginx, statement, denied);
             block.lines.push(line);
         }
         block
     }
 
-    fn line(&self, nginx: &Nginx, statement: &Statement<'_>, mut denied: &[DeniedPath]) -> String {
+    fn render_statement(
+        &self,
+        nginx: &Nginx,
+        statement: &Statement<'_>,
+        mut denied: &[DeniedPath],
+    ) -> String {
         let children = statement.children();
         if children.is_empty() {
             return statement.text.to_owned();
         }
         let mut lines = Vec::new();
-        if let Some(location) = Location::of(statement) {
+        if let Some(location) = Location::parse_public(statement) {
             // One that names a denied path is a deliberate exception.
             if denied.iter().any(|path| path.matches(location.path)) {
                 denied = &[];

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::CustomDirective;
 use crate::component::{Check, RoutePattern, Rule, View};
-use crate::guarantees::Addresses;
-use crate::guarantees::warning::STATED;
+use crate::guarantees::AddressRange;
+use crate::guarantees::warning::STATED_NOTE;
 use crate::plan::DeniedPath;
 use crate::product::common::http::nginx_syntax::Statement;
 use crate::product::nginx::location::{Location, has_custom_upstream, passed_path};
@@ -45,10 +45,10 @@ A `proxy_cache_key` without the host serves one site's pages on another.
 
 If a directive's exception is intended, accept its warning with a reason. Each route below a guarded one then has to say `.public()`, or repeat the guard."#,
     source: "Nginx, development guide: phases; ngx_http_access_module; seen with nginx 1.30",
-    check: Check::Described(bypasses),
+    check: Check::Described(check_bypasses),
 };
 
-const CHALLENGES: &str = "/.well-known/acme-challenge/";
+const ACME_CHALLENGE_PATH: &str = "/.well-known/acme-challenge/";
 
 fn check_shadowed_routes(view: &View<'_>, report: &mut Report) {
     for (nginx, _) in view.all::<Nginx>() {
@@ -121,8 +121,8 @@ fn shadowed_by_location(
     host: &VirtualHost,
     statement: &Statement<'_>,
 ) -> Option<(String, String)> {
-    let location = Location::of(statement)?;
-    if !nginx.acme.is_empty() && location.path.starts_with(CHALLENGES) {
+    let location = Location::parse_public(statement)?;
+    if !nginx.acme.is_empty() && location.path.starts_with(ACME_CHALLENGE_PATH) {
         let title = "this `location` takes ACME challenges";
         return Some((title.into(), "remove it: `.acme(…)` answers them".into()));
     }
@@ -137,7 +137,7 @@ fn shadowed_by_location(
         return None;
     }
     let children = statement.children();
-    let title = if !location.answers() {
+    let title = if !location.has_handler() {
         "this `location` takes requests from a route, and sends them nowhere"
     } else if children
         .iter()
@@ -182,7 +182,7 @@ fn as_route_pattern(location: &Location<'_>) -> String {
     valid.unwrap_or_else(|| "^/…".to_owned())
 }
 
-fn bypasses(view: &View<'_>, report: &mut Report) {
+fn check_bypasses(view: &View<'_>, report: &mut Report) {
     let declared = view.by_name();
     let denied_by = |host: &VirtualHost| -> Vec<DeniedPath> {
         let metrics = host
@@ -260,7 +260,7 @@ fn bypasses(view: &View<'_>, report: &mut Report) {
                     "allow" | "auth_basic" | "deny" | "satisfy"
                 );
                 if is_evaluated {
-                    finding = finding.note(STATED);
+                    finding = finding.note(STATED_NOTE);
                 }
                 report.push(finding);
             }
@@ -300,14 +300,15 @@ fn forwards_password(nginx: &Nginx, block: &Statement<'_>) -> bool {
 
 /// Whether a `location` beside the routes may pass on requests of one that restricts its clients.
 fn skips_route_guards(block: &CustomDirective<'_>, statement: &Statement<'_>) -> bool {
-    const GUARDS: [&str; 5] = [
+    const GUARD_DIRECTIVES: [&str; 5] = [
         "auth_basic",
         "auth_request",
         "deny",
         "limit_conn",
         "limit_req",
     ];
-    let (Some(host), None, Some(location)) = (block.host, block.route, Location::of(statement))
+    let (Some(host), None, Some(location)) =
+        (block.host, block.route, Location::parse_public(statement))
     else {
         return false;
     };
@@ -317,7 +318,7 @@ fn skips_route_guards(block: &CustomDirective<'_>, statement: &Statement<'_>) ->
         .filter(|route| location.is_pattern() || location.path.starts_with(route.path.as_str()))
         .any(|route| {
             let mut own = statements(&route.directives).into_iter();
-            route.login.is_some() || own.any(|own| GUARDS.contains(&own.name()))
+            route.login.is_some() || own.any(|own| GUARD_DIRECTIVES.contains(&own.name()))
         });
     is_guarded
         && statement
@@ -327,7 +328,7 @@ fn skips_route_guards(block: &CustomDirective<'_>, statement: &Statement<'_>) ->
 }
 
 fn reaches(nginx: &Nginx, statement: &Statement<'_>, denied: &[DeniedPath]) -> bool {
-    if let Some(location) = Location::of(statement) {
+    if let Some(location) = Location::parse_public(statement) {
         return location.skips_denials() && denied.iter().any(|path| path.matches(location.path));
     }
     let target = match statement.name() {
@@ -370,7 +371,7 @@ fn opening_entries(nginx: &Nginx) -> BTreeSet<*const u8> {
         visit(&statements(&host.value.directives), edge, &mut found);
         // `unprotected_routes` judges the list of a route itself.
         for one in Routes::of(nginx, &host.value).all {
-            let is_closed = policy::is_closed(&one.policy.list);
+            let is_closed = policy::denies_by_default(&one.policy.access_list);
             for statement in statements(&one.route.directives) {
                 visit(&statement.children(), is_closed, &mut found);
             }
@@ -406,7 +407,7 @@ pub(super) fn unguarded_directive(
             )
         }
         (None, ["location", ..]) => {
-            let (location, children) = (Location::of(statement)?, statement.children());
+            let (location, children) = (Location::parse_public(statement)?, statement.children());
             let passes = |one| passed_path(block.nginx, one).is_some();
             let rules = ["allow", "auth_basic", "auth_request", "deny"];
             let has_rules = children.iter().any(|one| rules.contains(&one.name()));
@@ -445,7 +446,7 @@ pub(super) fn unprotected_routes(
         .filter(|(_, one)| !one.route.public)
         .filter_map(|(at, one)| {
             let (path, name) = (&one.route.path, &host.name);
-            let own = policy::list(&statements(&one.route.directives));
+            let own = policy::access_entries(&statements(&one.route.directives));
             let (title, why, other, help) = if let Some(other) = guarded_sibling(&routes, at) {
                 (
                     format!("the route {path} of {name} lacks the guard of {path}/"),
@@ -468,8 +469,8 @@ pub(super) fn unprotected_routes(
                 )
             } else if one.is_in_closed_list
                 && !own.is_empty()
-                && !policy::is_closed(&own)
-                && own != [(true, Addresses::ANYONE)]
+                && !policy::denies_by_default(&own)
+                && own != [(true, AddressRange::ANYONE)]
             {
                 (
                     format!("the route {path} of {name} gets past the allow list around it"),

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use super::CustomDirective;
 use crate::component::{Check, EndpointRef, Rule, View};
 use crate::literal::Name;
-use crate::localization::listed;
+use crate::localization::format_list;
 use crate::product::nginx::Nginx;
 use crate::product::nginx::location::{asset_upstream, upstream, upstream_of};
 use crate::product::nginx::parsed::statements;
 use crate::report::Report;
 
-pub(in crate::product::nginx) const EXISTS: Rule = Rule {
+pub(in crate::product::nginx) const UPSTREAM_EXISTS: Rule = Rule {
     code: "L1287",
     ensures: "Ensure an Nginx directive names only upstreams that exist.",
     explain: r#"Only a route creates an upstream such as `worker.http`, opens the firewall to its service, and has it drained in a release.
@@ -21,10 +21,10 @@ Nginx looks any other name up in the DNS, and does not start if that fails. Writ
 
 For a server outside the cluster, write its address, its full domain name or its name with a port, or declare an `upstream` of your own."#,
     source: "ngx_http_proxy_module: proxy_pass; seen with nginx 1.30: host not found in upstream",
-    check: Check::Described(exists),
+    check: Check::Described(check_upstreams_exist),
 };
 
-fn exists(view: &View<'_>, report: &mut Report) {
+fn check_upstreams_exist(view: &View<'_>, report: &mut Report) {
     let declared = view.by_name();
     let is_of_component = |name: &str| {
         let mut labels = name.split('.');
@@ -35,16 +35,18 @@ fn exists(view: &View<'_>, report: &mut Report) {
         component.is_some_and(|component| component.endpoint(endpoint).is_some())
     };
     for (nginx, _) in view.all::<Nginx>() {
-        let known = names(nginx, |to| {
+        let known = upstream_names(nginx, |to| {
             let endpoint = declared
                 .get(&to.component)
                 .and_then(|declaration| declaration.endpoint(&to.endpoint));
-            let onward = endpoint.into_iter().flat_map(|endpoint| &endpoint.hands_on);
+            let onward = endpoint
+                .into_iter()
+                .flat_map(|endpoint| &endpoint.forwarded_routes);
             onward.map(|onward_route| onward_route.to.clone()).collect()
         });
         for block in CustomDirective::all(nginx) {
             for statement in block.statement.flattened() {
-                let Some(server) = server(statement.name(), statement.word(1)) else {
+                let Some(server) = pass_target(statement.name(), statement.word(1)) else {
                     continue;
                 };
                 let name = server.split(':').next().unwrap_or(server);
@@ -65,13 +67,13 @@ fn exists(view: &View<'_>, report: &mut Report) {
                 }
                 let help = "write a route in its place, with `Route::new(…)` or `Route::matching(…)`; for a server outside the cluster, write its full name";
                 report.push(
-                    EXISTS
+                    UPSTREAM_EXISTS
                         .error(format!(
                             "`{}` has no upstream `{server}`",
                             nginx.meta.name.value
                         ))
                         .primary(block.origin.clone(), "Nginx would not start with this")
-                        .note(format!("its upstreams are {}", listed(&known)))
+                        .note(format!("its upstreams are {}", format_list(&known)))
                         .help(help),
                 );
             }
@@ -80,18 +82,18 @@ fn exists(view: &View<'_>, report: &mut Report) {
 }
 
 /// The name and port to which a directive passes requests, unless a variable chooses them.
-fn server<'a>(directive: &str, address: &'a str) -> Option<&'a str> {
-    const PASSING: [&str; 6] = ["fastcgi", "grpc", "memcached", "proxy", "scgi", "uwsgi"];
+fn pass_target<'a>(directive: &str, address: &'a str) -> Option<&'a str> {
+    const PASS_MODULES: [&str; 6] = ["fastcgi", "grpc", "memcached", "proxy", "scgi", "uwsgi"];
     let module = directive.strip_suffix("_pass")?;
     let rest = address.split_once("://").map_or(address, |(_, rest)| rest);
     let rest = rest.trim_suffix("$request_uri");
     let server = rest.split(['/', '?']).next()?;
-    (PASSING.contains(&module) && !server.is_empty() && !server.contains(['$', '[']))
+    (PASS_MODULES.contains(&module) && !server.is_empty() && !server.contains(['$', '[']))
         .then_some(server)
 }
 
 /// The generated upstreams and the author's. `onward` gives the services to which an endpoint forwards requests.
-fn names(
+fn upstream_names(
     nginx: &Nginx,
     onward: impl Fn(&EndpointRef) -> BTreeSet<EndpointRef>,
 ) -> BTreeSet<String> {
@@ -108,8 +110,8 @@ fn names(
             );
         }
     }
-    let own = statements(&nginx.directives).into_iter();
-    let own = own.filter(|statement| statement.name() == "upstream");
-    names.extend(own.map(|statement| statement.word(1).to_ascii_lowercase()));
+    let custom_upstreams = statements(&nginx.directives).into_iter();
+    let custom_upstreams = custom_upstreams.filter(|statement| statement.name() == "upstream");
+    names.extend(custom_upstreams.map(|statement| statement.word(1).to_ascii_lowercase()));
     names
 }

@@ -8,7 +8,7 @@ use crate::product::postgres::common::SourceUrl;
 use crate::product::postgres::patroni::Patroni;
 use crate::report::{Diagnostic, Origin, Report};
 
-pub(super) const POSSIBLE: Rule = Rule {
+pub(super) const VALID_DATABASE_OPTIONS: Rule = Rule {
     code: "L1418",
     ensures: "Ensure the locale and the source of a PostgreSQL database can take effect.",
     explain: r#"A database moves in with a program that only the members of `Patroni` have:
@@ -24,16 +24,18 @@ Every member has to reach the source, so it cannot be `localhost`, or have the a
 
 Every locale except `C` needs the encoding `UTF8`. The database of `Citus` is created by Patroni, always with `C.UTF-8`."#,
     source: "PostgreSQL 16, CREATE DATABASE; Patroni 4.1, Citus support",
-    check: Check::Described(possible),
+    check: Check::Described(check_database_options),
 };
 
-fn possible(view: &View<'_>, report: &mut Report) {
+fn check_database_options(view: &View<'_>, report: &mut Report) {
     for (patroni, _) in view.all::<Patroni>() {
         let sources = patroni.databases.iter().flat_map(|set| &set.value.source);
         report.extend(sources.filter_map(|source| self_reference(view, name_of(patroni), source)));
     }
     let mut refuse = |origin: &Origin, title: String, help: &str| {
-        let finding = POSSIBLE.error(title).primary(origin.clone(), "set here");
+        let finding = VALID_DATABASE_OPTIONS
+            .error(title)
+            .primary(origin.clone(), "set here");
         report.push(finding.help(help));
     };
     for server in super::servers(view) {
@@ -96,21 +98,21 @@ fn self_reference(view: &View<'_>, server: &Name, set: &Setting<SourceUrl>) -> O
             .and_then(|it| view.site.inventory.network(it));
         let machine = view.site.host(member.host).zip(network);
         let address = machine.and_then(|(machine, network)| machine.address_on(&network.name));
-        let is_there = address.is_some_and(|it| it.ip.to_string() == host)
+        let is_same_host = address.is_some_and(|it| it.ip.to_string() == host)
             || (is_loopback && group.members.len() > 1);
         groups.contains(&&group.name)
-            && is_there
+            && is_same_host
             && member.ports.iter().any(|it| it.port == Ok(source.port))
     });
     let finding = match same {
-        Some((_, _, member)) => POSSIBLE
+        Some((_, _, member)) => VALID_DATABASE_OPTIONS
             .error(format!("`{server}` would move a database in from itself"))
             .primary(
                 set.origin.clone(),
                 format!("this is the host and the port of `{}`", member.name),
             ),
         // A tunnel on each host would work.
-        None if is_loopback => POSSIBLE
+        None if is_loopback => VALID_DATABASE_OPTIONS
             .warning(format!("`{server}` may not reach a source at `{host}`"))
             .primary(
                 set.origin.clone(),

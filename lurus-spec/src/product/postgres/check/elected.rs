@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use crate::component::{Check, Group, Rule, View, ticked};
+use crate::component::{Check, Group, Rule, View, backticked};
 use crate::literal::{Duration, Name};
 use crate::model::{HostRef, Setting, Settings as _};
 use crate::product::etcd::Etcd;
@@ -15,8 +15,8 @@ use crate::product::postgres::streaming::Streaming;
 use crate::report::{Diagnostic, Report};
 
 /// The oldest release of Patroni that the configuration supports, and the newest major version.
-const OLDEST: [u64; 2] = [3, 2];
-const NEWEST: u64 = 4;
+const MIN_PATRONI: [u64; 2] = [3, 2];
+const MAX_PATRONI_MAJOR: u64 = 4;
 
 pub(super) const MEMBERS: Rule = Rule {
     code: "L0205",
@@ -28,10 +28,10 @@ With `.synchronous_strict(true)`, the default from three members on, writes stop
 With two members, losing either one would stop all writes, so the database would be less available than with a single
 member. Use three members, or leave `synchronous_strict` out.",
     source: "Patroni 3.2, replication modes",
-    check: Check::Described(members),
+    check: Check::Described(check_members),
 };
 
-pub(super) const STORE: Rule = Rule {
+pub(super) const ONE_DCS: Rule = Rule {
     code: "L0408",
     ensures: "Ensure Patroni has exactly one DCS (etcd) for leader election.",
     explain: r"PostgreSQL members do not vote among themselves. The primary is the member that holds the leader key in a
@@ -47,7 +47,7 @@ use one of them.
 Patroni reaches an external etcd with TLS, and verifies it with `.etcd_ca(…)`. It presents a certificate from the cluster's CA, so add
 that CA to etcd's `--trusted-ca-file`. For plaintext, write `http://` before every address.",
     source: "Patroni 3.2, patroni/dcs: a configuration without a store is refused",
-    check: Check::Described(store),
+    check: Check::Described(check_dcs),
 };
 
 pub(super) const TIMING: Rule = Rule {
@@ -61,10 +61,10 @@ Patroni accepts whole seconds only, and at least 20 for `ttl`, 1 for `loop_wait`
 corrects other values. For a faster failover, claim a time with `survives_within(…)`, from which all three follow. If you set them
 yourself, shorten `loop_wait` first: `retry_timeout` is how long a network stall may last.",
     source: "Patroni 3.2, dynamic configuration; patroni/config.py and patroni/validator.py of v3.2.0",
-    check: Check::Described(timing),
+    check: Check::Described(check_timing),
 };
 
-pub(super) const STORE_TIMING: Rule = Rule {
+pub(super) const DCS_TIMING: Rule = Rule {
     code: "L0603",
     ensures: "Ensure Patroni retries for longer than etcd takes to elect a leader.",
     explain: r"When etcd loses its leader, it accepts no writes until it elects another one, after about
@@ -73,7 +73,7 @@ etcd would have recovered automatically.
 
 Raise `retry_timeout` (and `ttl` with it), or lower `election_timeout` of etcd.",
     source: "Patroni 3.2, dynamic configuration: retry_timeout; etcd, Tuning",
-    check: Check::Described(store_timing),
+    check: Check::Described(check_dcs_timing),
 };
 
 pub(super) const VERSIONS: Rule = Rule {
@@ -93,7 +93,7 @@ tag, build the image and push it before you start members with it.
 
 This rule does not check components that name their own image with `.image(…)`.",
     source: "PostgreSQL 15 release notes; Patroni release notes of 3.0 and 4.0",
-    check: Check::Described(versions),
+    check: Check::Described(check_versions),
 };
 
 /// A component whose members Patroni manages.
@@ -106,7 +106,7 @@ pub(super) struct PatroniCluster<'v> {
 }
 
 pub(super) fn patroni_clusters<'v>(view: &'v View<'_>) -> impl Iterator<Item = PatroniCluster<'v>> {
-    let alone = view
+    let single_group = view
         .all::<Patroni>()
         .map(|(patroni, declaration)| PatroniCluster {
             patroni: Cow::Borrowed(patroni),
@@ -118,20 +118,20 @@ pub(super) fn patroni_clusters<'v>(view: &'v View<'_>) -> impl Iterator<Item = P
         .map(|(citus, declaration)| PatroniCluster {
             patroni: Cow::Owned(citus.patroni()),
             base: &CITUS,
-            groups: citus.servers_of(declaration),
+            groups: citus.server_groups(declaration),
         });
-    alone.chain(shared)
+    single_group.chain(shared)
 }
 
-fn members(view: &View<'_>, report: &mut Report) {
+fn check_members(view: &View<'_>, report: &mut Report) {
     for elected in patroni_clusters(view) {
         for group in elected.groups {
-            members_of(view, &elected.patroni, group, report);
+            check_group_members(view, &elected.patroni, group, report);
         }
     }
 }
 
-fn members_of(view: &View<'_>, patroni: &Patroni, group: &Group, report: &mut Report) {
+fn check_group_members(view: &View<'_>, patroni: &Patroni, group: &Group, report: &mut Report) {
     let (name, placed) = (&group.name, &group.members);
     let Some(first) = placed.first() else {
         // Another rule reports components without hosts.
@@ -149,7 +149,7 @@ fn members_of(view: &View<'_>, patroni: &Patroni, group: &Group, report: &mut Re
             MEMBERS
                 .error(format!(
                     "members {} of `{name}` run on the same host, {host}",
-                    ticked(together)
+                    backticked(together)
                 ))
                 .primary(
                     first.origin.clone(),
@@ -185,7 +185,7 @@ fn members_of(view: &View<'_>, patroni: &Patroni, group: &Group, report: &mut Re
 }
 
 /// Patroni has one protocol for all members of etcd, and verifies none without a CA.
-fn external_tls(patroni: &Patroni, view: &View<'_>) -> Option<Diagnostic> {
+fn check_external_tls(patroni: &Patroni, view: &View<'_>) -> Option<Diagnostic> {
     let name = &patroni.meta.name.value;
     if view.has_refused(name, "etcd_at") || view.has_refused(name, "etcd_ca") {
         return None;
@@ -196,14 +196,14 @@ fn external_tls(patroni: &Patroni, view: &View<'_>) -> Option<Diagnostic> {
     });
     match (tls, plain, &patroni.etcd_ca) {
         (Some(tls), Some(plain), _) => Some(
-            STORE
+            ONE_DCS
                 .error(format!("`{name}` cannot reach its etcd both with and without TLS"))
                 .primary(tls.origin.clone(), "TLS")
                 .primary(plain.origin.clone(), "plaintext")
                 .help("write `http://` before every address, or before none"),
         ),
         (Some(tls), None, None) => Some(
-            STORE
+            ONE_DCS
                 .error(format!("`{name}` has no CA to verify its external etcd"))
                 .primary(tls.origin.clone(), "Patroni connects with TLS and a client certificate")
                 .help(format!(
@@ -212,7 +212,7 @@ fn external_tls(patroni: &Patroni, view: &View<'_>) -> Option<Diagnostic> {
                 )),
         ),
         (None, _, Some(ca)) => Some(
-            STORE
+            ONE_DCS
                 .error(format!("`{name}` reaches no external etcd with TLS"))
                 .primary(ca.origin.clone(), "this would verify nothing")
                 .help("remove `.etcd_ca(…)`, or write `.etcd_at(…)` without `http://`"),
@@ -221,26 +221,28 @@ fn external_tls(patroni: &Patroni, view: &View<'_>) -> Option<Diagnostic> {
     }
 }
 
-fn store(view: &View<'_>, report: &mut Report) {
+fn check_dcs(view: &View<'_>, report: &mut Report) {
     for PatroniCluster { patroni, .. } in patroni_clusters(view) {
         let name = &patroni.meta.name;
-        if let (Some(inside), Some(outside)) = (&patroni.etcd, patroni.etcd_outside.first()) {
+        if let (Some(internal_etcd), Some(external_etcd)) =
+            (&patroni.etcd, patroni.etcd_outside.first())
+        {
             report.push(
-                STORE
+                ONE_DCS
                     .error(format!(
                         "`{}` has two etcd clusters to elect its primary",
                         name.value
                     ))
-                    .primary(inside.origin.clone(), "an etcd of this cluster")
-                    .primary(outside.origin.clone(), "an etcd outside of it")
+                    .primary(internal_etcd.origin.clone(), "an etcd of this cluster")
+                    .primary(external_etcd.origin.clone(), "an etcd outside of it")
                     .help("remove `.etcd(…)` or `.etcd_at(…)`"),
             );
         }
-        report.extend(external_tls(&patroni, view));
+        report.extend(check_external_tls(&patroni, view));
         let is_given = patroni.etcd.is_some() || !patroni.etcd_outside.is_empty();
         if !is_given && !view.has_refused(&name.value, "etcd_at") {
             report.push(
-                STORE.error(format!("`{}` has no etcd cluster to elect its primary", name.value))
+                ONE_DCS.error(format!("`{}` has no etcd cluster to elect its primary", name.value))
                 .primary(name.origin.clone(), "needs an etcd cluster")
                 .help(
                     "add `.etcd(&etcd)`, where `etcd` is the result of `cluster.add(Etcd::new(…))`; or name the members of an etcd that exists already, with `.etcd_at(…)`",
@@ -250,10 +252,10 @@ fn store(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn timing(view: &View<'_>, report: &mut Report) {
+fn check_timing(view: &View<'_>, report: &mut Report) {
     for PatroniCluster { patroni, .. } in patroni_clusters(view) {
         let name = &patroni.meta.name.value;
-        let [ttl, wait, retry] = patroni.times(&view.site).map(|set| set.value);
+        let [ttl, wait, retry] = patroni.timer_values(&view.site).map(|set| set.value);
         let options: [(&str, Option<&Setting<Duration>>, Duration, u64); 3] = [
             ("ttl", patroni.ttl.as_ref(), ttl, 20),
             ("loop_wait", patroni.loop_wait.as_ref(), wait, 1),
@@ -269,12 +271,12 @@ fn timing(view: &View<'_>, report: &mut Report) {
                 continue;
             };
             fits = false;
-            let mended = time.as_millis().div_ceil(1000).max(least);
+            let suggested = time.as_millis().div_ceil(1000).max(least);
             report.push(
                 TIMING
                     .error(format!("{option} of `{name}` cannot be {time}"))
                     .primary(patroni.meta.blame(set), why)
-                    .help(format!("write `.{option}(\"{mended}s\")`")),
+                    .help(format!("write `.{option}(\"{suggested}s\")`")),
             );
         }
         let [ttl, wait, retry] = [ttl, wait, retry].map(Duration::as_secs);
@@ -283,10 +285,10 @@ fn timing(view: &View<'_>, report: &mut Report) {
             let finding = TIMING.error(format!(
                 "the primary of `{name}` may lose the leader lock before it can renew it"
             ));
-            let said = options
+            let explicit = options
                 .iter()
                 .filter_map(|(option, set, time, _)| Some((option, (*set)?, time)));
-            let finding = said.fold(finding, |finding, (option, set, time)| {
+            let finding = explicit.fold(finding, |finding, (option, set, time)| {
                 finding.primary(set.origin.clone(), format!("{option} is {time}"))
             });
             let finding = finding.note(format!(
@@ -306,7 +308,7 @@ fn timing(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn store_timing(view: &View<'_>, report: &mut Report) {
+fn check_dcs_timing(view: &View<'_>, report: &mut Report) {
     let stores: BTreeMap<&Name, &Etcd> = view
         .all::<Etcd>()
         .map(|(etcd, _)| (&etcd.meta().name.value, etcd))
@@ -318,18 +320,18 @@ fn store_timing(view: &View<'_>, report: &mut Report) {
             continue;
         };
         let (name, store) = (&patroni.meta.name.value, &etcd.meta().name.value);
-        let [.., retry] = patroni.times(&view.site);
-        let (retry, patient) = retry.into_parts();
-        let (election, slow) = etcd.election().into_parts();
+        let [.., retry] = patroni.timer_values(&view.site);
+        let (retry, retry_origin) = retry.into_parts();
+        let (election, slow) = etcd.effective_election_timeout().into_parts();
         if retry > election {
             continue;
         }
         report.push(
-            STORE_TIMING
+            DCS_TIMING
                 .error(format!(
                     "`{name}` stops retrying before `{store}` can elect a leader"
                 ))
-                .primary(patient, format!("retries for {retry}"))
+                .primary(retry_origin, format!("retries for {retry}"))
                 .primary(slow, format!("elects a leader after {election}"))
                 .help(format!(
                     "write `.retry_timeout(\"{}s\")` on `{name}`, or a shorter `election_timeout` on `{store}`",
@@ -341,10 +343,10 @@ fn store_timing(view: &View<'_>, report: &mut Report) {
 
 /// Servers on Alpine, whatever replicates them. The official image works there, except in pods, which run it as a user that Alpine does
 /// not have.
-fn on_alpine(view: &View<'_>, report: &mut Report) {
+fn check_alpine(view: &View<'_>, report: &mut Report) {
     let streaming = view.all::<Streaming>();
     let streaming = streaming.filter(|(streaming, _)| {
-        let is_built = streaming.image_name(&view.site) == POSTGRES.built;
+        let is_built = streaming.image_name(&view.site) == POSTGRES.built_image;
         is_built || !view.cluster.targets.is_empty()
     });
     let streaming = streaming.map(|(streaming, _)| (streaming.meta().clone(), &POSTGRES));
@@ -369,8 +371,8 @@ fn on_alpine(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn versions(view: &View<'_>, report: &mut Report) {
-    on_alpine(view, report);
+fn check_versions(view: &View<'_>, report: &mut Report) {
+    check_alpine(view, report);
     for PatroniCluster { patroni, base, .. } in patroni_clusters(view) {
         let meta = &patroni.meta;
         if meta.image.is_some() {
@@ -380,7 +382,7 @@ fn versions(view: &View<'_>, report: &mut Report) {
         let Base {
             image: below,
             server,
-            known,
+            supported_versions,
             example,
             ..
         } = base;
@@ -401,14 +403,17 @@ fn versions(view: &View<'_>, report: &mut Report) {
             ),
             Some(pin) if (base.major)(&pin.image.version()).is_none() => report.push(
                 VERSIONS
-                    .error(format!("`{name}` needs {known}, not {}", pin.image))
+                    .error(format!(
+                        "`{name}` needs {supported_versions}, not {}",
+                        pin.image
+                    ))
                     .primary(pin.origin.clone(), "this version is not supported")
                     .secondary(origin.clone(), "its image is built on this version")
                     .help(format!("write a supported image, such as `{example}`")),
             ),
             Some(_) => {}
         }
-        let Some(pin) = inventory.image(base.built) else {
+        let Some(pin) = inventory.image(base.built_image) else {
             continue;
         };
         let version = pin.image.version();
@@ -417,9 +422,12 @@ fn versions(view: &View<'_>, report: &mut Report) {
                 "the tag of {} does not begin with a Patroni release",
                 pin.image
             )
-        } else if version[..] < OLDEST[..] || version[0] > NEWEST {
-            let of = format!("Patroni {}.{}", OLDEST[0], OLDEST[1]);
-            format!("`{name}` needs {of} to {NEWEST}.x, not {}", pin.image)
+        } else if version[..] < MIN_PATRONI[..] || version[0] > MAX_PATRONI_MAJOR {
+            let oldest_supported = format!("Patroni {}.{}", MIN_PATRONI[0], MIN_PATRONI[1]);
+            format!(
+                "`{name}` needs {oldest_supported} to {MAX_PATRONI_MAJOR}.x, not {}",
+                pin.image
+            )
         } else {
             continue;
         };

@@ -6,7 +6,7 @@ use crate::product::postgres::common::{Server, extensions, settings};
 use crate::report::Report;
 
 /// The prefixes of parameters that only a managed service reads.
-const OF_PROVIDERS: [(&str, &str); 9] = [
+const PROVIDER_PREFIXES: [(&str, &str); 9] = [
     ("aiven.", "Aiven"),
     ("alloydb.", "AlloyDB"),
     ("apg_plan_mgmt.", "Amazon Aurora"),
@@ -19,12 +19,12 @@ const OF_PROVIDERS: [(&str, &str); 9] = [
 ];
 
 /// Libraries that raise an error unless the server loads them at its start.
-const ONLY_SHARED: [&str; 2] = ["pg_cron", "pgaudit"];
+const PRELOAD_ONLY: [&str; 2] = ["pg_cron", "pgaudit"];
 
-pub(super) fn of_providers(rule: &Rule, server: &Server<'_>, report: &mut Report) {
+pub(super) fn check_provider_parameters(rule: &Rule, server: &Server<'_>, report: &mut Report) {
     for Setting { value, origin } in server.parameters {
         let name = value.name.as_str().to_ascii_lowercase();
-        let found = OF_PROVIDERS
+        let found = PROVIDER_PREFIXES
             .iter()
             .find_map(|(prefix, provider)| Some((name.strip_prefix(prefix)?, provider)));
         let Some((setting, provider)) = found else {
@@ -52,15 +52,15 @@ pub(super) fn of_providers(rule: &Rule, server: &Server<'_>, report: &mut Report
 
 pub(super) fn check_load_order(rule: &Rule, server: &Server<'_>, report: &mut Report) {
     let component = &server.contents.meta.name.value;
-    for library in ONLY_SHARED {
+    for library in PRELOAD_ONLY {
         let named_in = |list: &'static [&'static str]| {
-            let mut named = settings::libraries_in(server.parameters, list);
-            named.find(|(name, _)| base_name(name) == library)
+            let mut named_libraries = settings::libraries_in(server.parameters, list);
+            named_libraries.find(|(name, _)| base_name(name) == library)
         };
         let databases = server.contents.databases.iter();
         let mut extensions = databases.flat_map(|set| &set.value.extensions);
         let is_shared = extensions.any(|set| set.value.as_str() == library)
-            || named_in(&[settings::LIBRARIES]).is_some();
+            || named_in(&[settings::PRELOAD_PARAMETER]).is_some();
         if let Some((_, origin)) = named_in(&["session_preload_libraries"]).filter(|_| !is_shared) {
             report.push(
                 rule.error(format!(
@@ -80,13 +80,16 @@ fn base_name(library: &str) -> &str {
 }
 
 /// PostgreSQL keeps any parameter with a dot, and says nothing if no library claims it.
-pub(super) fn unloaded(rule: &Rule, server: &Server<'_>, report: &mut Report) {
+pub(super) fn check_unloaded_libraries(rule: &Rule, server: &Server<'_>, report: &mut Report) {
     let databases = server.contents.databases.iter();
     let extensions = databases.flat_map(|set| &set.value.extensions);
-    let loaded = extensions.filter_map(|set| extensions::library(set.value.as_str()));
-    let named = settings::named_libraries(server.parameters).map(|(name, _)| base_name(name));
-    let statistics = server.query_statistics.then_some(extensions::STATISTICS);
-    let loaded: Vec<&str> = loaded.chain(named).chain(statistics).collect();
+    let loaded = extensions.filter_map(|set| extensions::preload_library(set.value.as_str()));
+    let named_libraries =
+        settings::named_libraries(server.parameters).map(|(name, _)| base_name(name));
+    let statistics = server
+        .query_statistics
+        .then_some(extensions::STATISTICS_EXTENSION);
+    let loaded: Vec<&str> = loaded.chain(named_libraries).chain(statistics).collect();
     for Setting { value, origin } in server.parameters {
         let name = value.name.as_str().to_ascii_lowercase();
         let library = name
@@ -95,7 +98,7 @@ pub(super) fn unloaded(rule: &Rule, server: &Server<'_>, report: &mut Report) {
         let Some(library) = library.filter(|library| !loaded.contains(library)) else {
             continue;
         };
-        let help = match extensions::library(library) {
+        let help = match extensions::preload_library(library) {
             Some(_) => format!("add `.extension(\"{library}\")` to a `SqlDatabase`"),
             None => format!("add `.parameter(\"shared_preload_libraries\", \"{library}\")`"),
         };

@@ -10,13 +10,13 @@ use crate::product::postgres::streaming::Streaming;
 use crate::report::Report;
 
 /// Memory of a mostly idle connection: a process with its own catalog caches.
-const CONNECTION: Size = Size::mib(5);
+const CONNECTION_MEMORY: Size = Size::mib(5);
 
 /// Memory for three autovacuum workers with `maintenance_work_mem` each, and for the WAL buffers.
-const UPKEEP: Size = Size::mib(3 * 64 + 16);
+const MAINTENANCE_MEMORY: Size = Size::mib(3 * 64 + 16);
 
 /// Parameters that say how much memory one operation may take: a sort, a session, or one of the workers that clean up.
-const FOR_EACH: [&str; 5] = [
+const PER_OPERATION_PARAMETERS: [&str; 5] = [
     "autovacuum_work_mem",
     "logical_decoding_work_mem",
     "maintenance_work_mem",
@@ -37,28 +37,28 @@ pages, and its cache counts towards the same limit. With less than 15 %, memory 
 `work_mem` applies to each sort, and a query may have several. Above a quarter of the memory, a few concurrent sorts use up what
 `shared_buffers` leaves.",
     source: "PostgreSQL 16, resource consumption: 25 % of the memory, rarely more than 40 %",
-    check: Check::Described(memory),
+    check: Check::Described(check_memory),
 };
 
 /// The limits of each component that runs PostgreSQL.
 pub(in crate::product) fn servers(view: &View<'_>) -> Vec<Limits> {
-    let elected = patroni_clusters(view).map(|kept| {
-        let sizes = kept.patroni.sizes().in_production(&view.site);
-        kept.patroni.limits(&sizes)
+    let elected = patroni_clusters(view).map(|cluster| {
+        let sizes = cluster.patroni.sizes().production_sizes(&view.site);
+        cluster.patroni.limits(&sizes)
     });
     let declared = view.all::<Streaming>();
     let declared = declared
-        .map(|(streaming, _)| streaming.limits(&streaming.sizes().in_production(&view.site)));
+        .map(|(streaming, _)| streaming.limits(&streaming.sizes().production_sizes(&view.site)));
     elected.chain(declared).collect()
 }
 
 /// Advice to give a server this many connections, with the memory for them if it has too little.
 pub(in crate::product) fn more_connections(server: &Limits, count: u64) -> String {
-    let beside_cache = beside_cache(count);
-    let needed = server.cache.value.saturating_add(beside_cache);
+    let overhead = non_cache_memory(count);
+    let needed = server.cache.value.saturating_add(overhead);
     let memory = if needed > server.memory {
         // Unless it is written, the cache grows too, to a quarter of the new memory.
-        let with_quarter = Size::of_bytes(beside_cache.bytes().div_ceil(3)).saturating_mul(4);
+        let with_quarter = Size::of_bytes(overhead.bytes().div_ceil(3)).saturating_mul(4);
         format!(".memory(\"{}\")", needed.max(with_quarter).in_whole_mib())
     } else {
         String::new()
@@ -70,20 +70,22 @@ pub(in crate::product) fn more_connections(server: &Limits, count: u64) -> Strin
 }
 
 /// The memory that a member needs apart from its shared buffers.
-fn beside_cache(connections: u64) -> Size {
-    CONNECTION
+fn non_cache_memory(connections: u64) -> Size {
+    CONNECTION_MEMORY
         .saturating_mul(connections)
-        .saturating_add(UPKEEP)
+        .saturating_add(MAINTENANCE_MEMORY)
 }
 
 /// Reports parameters with which a few operations take all memory.
-fn operations(view: &View<'_>, report: &mut Report) {
+fn check_operation_memory(view: &View<'_>, report: &mut Report) {
     for server in described(view).iter().filter_map(|server| server.sizes) {
         let component = &server.meta.name.value;
-        let memory = server.in_production(&view.site).memory;
+        let memory = server.production_sizes(&view.site).memory;
         for Setting { value, origin } in server.parameters {
-            let is_for_each = FOR_EACH.iter().any(|name| value.is(name));
-            let Some(each) = value.size().filter(|_| is_for_each) else {
+            let is_per_operation = PER_OPERATION_PARAMETERS
+                .iter()
+                .any(|name| value.has_name(name));
+            let Some(each) = value.size().filter(|_| is_per_operation) else {
                 continue;
             };
             let name = &value.name;
@@ -103,8 +105,8 @@ fn operations(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn memory(view: &View<'_>, report: &mut Report) {
-    operations(view, report);
+fn check_memory(view: &View<'_>, report: &mut Report) {
+    check_operation_memory(view, report);
     for member in servers(view) {
         let Limits { name, memory, .. } = member;
         let (cache, origin) = member.cache.into_parts();
@@ -131,8 +133,8 @@ fn memory(view: &View<'_>, report: &mut Report) {
                     .help("remove `.shared_buffers` to use a quarter of the memory, or lower `.memory`"),
             );
         }
-        let connections = CONNECTION.saturating_mul(count.into());
-        let needed = cache.saturating_add(beside_cache(count.into()));
+        let connections = CONNECTION_MEMORY.saturating_mul(count.into());
+        let needed = cache.saturating_add(non_cache_memory(count.into()));
         if needed > memory {
             let mib = needed.in_whole_mib();
             report.push(
@@ -142,7 +144,7 @@ fn memory(view: &View<'_>, report: &mut Report) {
                     format!("{count} connections take {connections}"),
                 )
                 .note(format!(
-                    "with {cache} of shared buffers and {UPKEEP} for maintenance, it needs {mib}, but the limit is {memory}"
+                    "with {cache} of shared buffers and {MAINTENANCE_MEMORY} for maintenance, it needs {mib}, but the limit is {memory}"
                 ))
                 .help("raise `.memory`, or lower `.max_connections`"),
             );

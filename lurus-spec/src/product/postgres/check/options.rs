@@ -13,12 +13,14 @@ const MIN_CONNECTIONS: u32 = 25;
 const MAX_FAILOVER_TIME: Duration = Duration::secs(300);
 
 /// Reports settings of Patroni that it replaces, or with which a lost primary stays lost for long.
-pub(super) fn ignored_or_slow(view: &View<'_>, report: &mut Report, rule: Rule) {
+pub(super) fn check_patroni_options(view: &View<'_>, report: &mut Report, rule: Rule) {
     for elected in patroni_clusters(view) {
         let patroni = &elected.patroni;
         let name = &patroni.meta.name.value;
         let few = patroni.max_connections.as_ref();
-        let free = patroni.limits(&patroni.sizes().on(&view.site)).free;
+        let free = patroni
+            .limits(&patroni.sizes().sizes_for(&view.site))
+            .client_connections;
         let few = few.filter(|set| set.value < MIN_CONNECTIONS && free > 0);
         if let Some(Setting { value, origin }) = few {
             let title = format!("members of `{name}` allow 100 connections, not {value}");

@@ -10,7 +10,10 @@ use crate::product::postgres::patroni::Patroni;
 use crate::product::postgres::streaming::Streaming;
 
 /// The codes of what is wrong with these databases, on an image that has `pg_cron`.
-fn found(databases: &[SqlDatabase], parameter: Option<(&'static str, &str)>) -> Vec<String> {
+fn finding_codes(
+    databases: &[SqlDatabase],
+    parameter: Option<(&'static str, &str)>,
+) -> Vec<String> {
     let images = inventory_with(&[("patroni", "ghcr.io/lurus/patroni:4.1.6-pg16-cron")]);
     let cluster = Cluster::new("test", images).network(DATA);
     let mut cluster = on_single_host(cluster).trusts(APP).trusts(DATA);
@@ -31,17 +34,21 @@ fn jobs_are_in_one_database() {
     let orders = SqlDatabase::new("orders").extension("pg_cron");
     let reports = SqlDatabase::new("reports").extension("pg_cron");
     let one = [orders.clone(), SqlDatabase::new("plain")];
-    assert!(found(&one, None).is_empty(), "{:?}", found(&one, None));
-    assert_eq!(found(&[orders, reports], None), ["error L1404"]);
-    assert!(found(&one, Some(("cron.database_name", "orders"))).is_empty());
-    let elsewhere = found(&one, Some(("cron.database_name", "plain")));
+    assert!(
+        finding_codes(&one, None).is_empty(),
+        "{:?}",
+        finding_codes(&one, None)
+    );
+    assert_eq!(finding_codes(&[orders, reports], None), ["error L1404"]);
+    assert!(finding_codes(&one, Some(("cron.database_name", "orders"))).is_empty());
+    let elsewhere = finding_codes(&one, Some(("cron.database_name", "plain")));
     assert_eq!(elsewhere, ["error L1411"]);
 }
 
 #[test]
 fn the_image_has_what_the_server_loads() {
     let orders = [SqlDatabase::new("orders")];
-    let loaded = |names: &str| found(&orders, Some(("shared_preload_libraries", names)));
+    let loaded = |names: &str| finding_codes(&orders, Some(("shared_preload_libraries", names)));
     assert!(loaded("pg_cron, auto_explain, \"pg_prewarm\"").is_empty());
     assert_eq!(loaded("pgaudit"), ["error L1404"]);
     assert_eq!(loaded("auto_explain,pg_overexplain"), ["error L1404"]);
@@ -54,8 +61,8 @@ fn a_session_cannot_be_the_first_to_load_pg_cron() {
         SqlDatabase::new("orders"),
         Some(("session_preload_libraries", "pg_cron")),
     );
-    assert!(found(&[orders.clone().extension("pg_cron")], session).is_empty());
-    assert_eq!(found(&[orders], session), ["error L1404"]);
+    assert!(finding_codes(&[orders.clone().extension("pg_cron")], session).is_empty());
+    assert_eq!(finding_codes(&[orders], session), ["error L1404"]);
 }
 
 /// Only Patroni gives the place of a reader to each member.
@@ -115,7 +122,7 @@ fn timescaledb_is_pinned_to_one_release() {
 #[test]
 fn the_log_and_each_operation_fit() {
     let orders = [SqlDatabase::new("orders")];
-    let with = |name: &'static str, value: &str| found(&orders, Some((name, value)));
+    let with = |name: &'static str, value: &str| finding_codes(&orders, Some((name, value)));
     // It may fit on the disk, or never reach its limit: a warning is enough.
     assert!(with("wal_keep_size", "30GB").is_empty());
     assert!(with("max_wal_size", "10TB").is_empty());
@@ -123,7 +130,7 @@ fn the_log_and_each_operation_fit() {
 }
 
 /// The codes of what is wrong with these users of the database `orders`.
-fn found_of<const N: usize>(users: [SqlUser; N]) -> Vec<String> {
+fn user_finding_codes<const N: usize>(users: [SqlUser; N]) -> Vec<String> {
     let mut cluster = cluster();
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     let pg = Patroni::new("pg").on(NODES).etcd(&etcd).database("orders");
@@ -148,7 +155,7 @@ fn options_of_patroni_are_used_and_quick() {
 #[test]
 fn refused_names_are_not_taken_for_the_same_one() {
     let anna = SqlUser::new("anna smith").reads("orders");
-    let found = found_of([anna, SqlUser::new("bert,1")]);
+    let found = user_finding_codes([anna, SqlUser::new("bert,1")]);
     assert_eq!(found, ["error L0102", "error L0102"]);
 }
 
@@ -160,10 +167,10 @@ fn a_user_without_a_database_has_another_use() {
         plain("barman").replicates(),
         plain("app2").creates_databases(),
     ];
-    assert!(found_of(useful).is_empty());
+    assert!(user_finding_codes(useful).is_empty());
     // The right that it lacks is among the refused texts.
     assert_eq!(
-        found_of([plain("anna").reads("my orders")]),
+        user_finding_codes([plain("anna").reads("my orders")]),
         ["error L0102"]
     );
 }
@@ -172,7 +179,7 @@ fn a_user_without_a_database_has_another_use() {
 fn a_right_in_one_schema_is_one_in_a_database_that_is_there() {
     let found = |database: &str| {
         let anna = SqlUser::new("anna").reads_schema(database, "reports");
-        let mut found = found_of([anna]);
+        let mut found = user_finding_codes([anna]);
         found.retain(|code| code.starts_with("error L14"));
         found
     };

@@ -8,7 +8,7 @@ use crate::model::HostRef;
 use crate::product::postgres::check::servers;
 use crate::report::Report;
 
-pub(super) const UNUSED: Rule = Rule {
+pub(super) const UNUSED_RESOURCES: Rule = Rule {
     code: "L0508",
     ensures: "Warn of a PostgreSQL that leaves most of the memory of its hosts unused.",
     explain: r#"A member has 2 GiB unless the description says more, on a host of any size. That limit includes the page cache, so data
@@ -20,10 +20,10 @@ disk. Adding it costs a rolling restart. `cargo xtask explain FILE` then shows h
 The warning appears if all hosts of the component have more than half of their memory, and at least 16 GiB, that no member may use. If that is
 meant for something else, write `.accept("L0508", "REASON")`."#,
     source: "Linux, cgroup v2: the page cache counts towards memory.max; seen with pgbench: 12,000 reads a second in 2 GiB, 24,500 in 12 GiB",
-    check: Check::Described(unused),
+    check: Check::Described(check_unused),
 };
 
-const WORTH_A_WARNING: Size = Size::gib(16);
+const WARNING_THRESHOLD: Size = Size::gib(16);
 
 /// What the members of a host take.
 #[derive(Clone, Copy, Default)]
@@ -32,7 +32,7 @@ struct HostUsage {
     servers: u64,
 }
 
-fn unused(view: &View<'_>, report: &mut Report) {
+fn check_unused(view: &View<'_>, report: &mut Report) {
     let mut options: Vec<_> = servers(view).iter().filter_map(|item| item.sizes).collect();
     options.retain(|item| item.memory_share.is_none());
     if view.site.development || options.is_empty() {
@@ -57,7 +57,7 @@ fn unused(view: &View<'_>, report: &mut Report) {
         });
         let hosts: Vec<_> = hosts.collect();
         let is_idle = hosts.iter().all(|(host, unused, _)| {
-            *unused >= WORTH_A_WARNING && unused.bytes() > host.memory.bytes() / 2
+            *unused >= WARNING_THRESHOLD && unused.bytes() > host.memory.bytes() / 2
         });
         let Some((host, unused, _)) = hosts.iter().min_by_key(|(_, unused, _)| *unused) else {
             continue;
@@ -74,10 +74,10 @@ fn unused(view: &View<'_>, report: &mut Report) {
                 .unwrap_or(1))
         .max(1);
         let line = format!("`.memory_share(\"{percent}%\")`");
-        let (name, memory) = (&item.meta.name.value, item.on(&view.site).memory);
+        let (name, memory) = (&item.meta.name.value, item.sizes_for(&view.site).memory);
         let unused = Size::gib(unused.bytes() / Size::gib(1).bytes());
         report.push(
-            UNUSED
+            UNUSED_RESOURCES
                 .warning(format!(
                     "`{name}` leaves most of the memory of its hosts unused"
                 ))

@@ -1,8 +1,8 @@
 //! Rules of Citus.
 
-use crate::component::{Check, Rule, View, at_each};
+use crate::component::{Check, Rule, View, label_origins};
 use crate::product::postgres::citus::{Citus, MAX_WORKERS};
-use crate::product::postgres::common::image::{CITUS, after};
+use crate::product::postgres::common::image::{CITUS, number_after};
 use crate::report::Report;
 use crate::versions::updated_postgres;
 
@@ -18,7 +18,7 @@ as many hosts as a group has members. A development cluster may run without repl
 
 Groups share hosts, so each group has its own ports: the n-th worker group uses the coordinator's port numbers plus n.",
     source: "Patroni 3.2, Citus support; Citus 12.1, concepts: nodes",
-    check: Check::Described(groups),
+    check: Check::Described(check_groups),
 };
 
 pub(in crate::product::postgres) const ONE_DATABASE: Rule = Rule {
@@ -31,10 +31,10 @@ primary.
 A description with several databases cannot change from another scheme to Citus unchanged. Make the other databases schemas of
 one database, describe them as a second component with another scheme, or keep the old scheme.",
     source: "Patroni 3.2.0, patroni/postgresql/citus.py",
-    check: Check::Described(one_database),
+    check: Check::Described(check_one_database),
 };
 
-fn groups(view: &View<'_>, report: &mut Report) {
+fn check_groups(view: &View<'_>, report: &mut Report) {
     for (citus, declaration) in view.all::<Citus>() {
         let meta = &citus.meta;
         let name = &meta.name.value;
@@ -97,17 +97,22 @@ fn groups(view: &View<'_>, report: &mut Report) {
 }
 
 /// The variant of the base image and the update in the tag of the built one have to name the same PostgreSQL.
-pub(in crate::product::postgres) fn images(rule: &Rule, view: &View<'_>, report: &mut Report) {
+pub(in crate::product::postgres) fn check_images(
+    rule: &Rule,
+    view: &View<'_>,
+    report: &mut Report,
+) {
     let is_built = view
         .all::<Citus>()
         .any(|(citus, _)| citus.meta.image.is_none());
-    let [below, built] = [CITUS.image, CITUS.built].map(|name| view.site.inventory.image(name));
-    let Some((below, built)) = below.zip(built).filter(|_| is_built) else {
+    let [base_image, built] =
+        [CITUS.image, CITUS.built_image].map(|name| view.site.inventory.image(name));
+    let Some((base_image, built)) = base_image.zip(built).filter(|_| is_built) else {
         return;
     };
     let update = CITUS
-        .major_of(&below.image)
-        .zip(after(&built.image, "-postgres"));
+        .major_of(&base_image.image)
+        .zip(number_after(&built.image, "-postgres"));
     let is_whole = updated_postgres(&built.image).is_some();
     if let Some((major, _)) = update.filter(|(major, named)| major != named || !is_whole) {
         report.push(
@@ -116,7 +121,7 @@ pub(in crate::product::postgres) fn images(rule: &Rule, view: &View<'_>, report:
                 built.image
             ))
             .primary(built.origin.clone(), "`-postgres` selects a minor release")
-            .secondary(below.origin.clone(), format!("has PostgreSQL {major}"))
+            .secondary(base_image.origin.clone(), format!("has PostgreSQL {major}"))
             .help(format!(
                 "write `-postgres{major}.MINOR`, with the newest minor release"
             )),
@@ -124,7 +129,7 @@ pub(in crate::product::postgres) fn images(rule: &Rule, view: &View<'_>, report:
     }
 }
 
-fn one_database(view: &View<'_>, report: &mut Report) {
+fn check_one_database(view: &View<'_>, report: &mut Report) {
     for (citus, _) in view.all::<Citus>() {
         let name = &citus.meta.name;
         match citus.databases.as_slice() {
@@ -145,7 +150,7 @@ fn one_database(view: &View<'_>, report: &mut Report) {
                 let places = several
                     .iter()
                     .map(|set| (&set.origin, set.value.name.to_string()));
-                report.push(at_each(finding, places).help(
+                report.push(label_origins(finding, places).help(
                     "keep one database and make the others schemas in it; or describe the others as a second component, such as `Patroni`",
                 ));
             }

@@ -9,13 +9,13 @@ use crate::plan::{
 };
 use crate::product::postgres::citus::{Citus, scripts};
 use crate::product::postgres::common::image::{CITUS, without_anonymous_volume};
-use crate::product::postgres::common::{in_sql, monitoring as postgres, tls};
+use crate::product::postgres::common::{monitoring as postgres, quote_identifier, tls};
 use crate::product::postgres::patroni::{CitusGroup, Patroni, Servers, lower};
 use crate::template;
 
 /// The values of `finish.sh.hbs`.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Finish {
+pub(super) struct FinishScriptValues {
     /// The number of tries, two seconds apart.
     pub(super) tries: u32,
     /// How connections are protected, as parameters of a URL.
@@ -38,12 +38,12 @@ const MAX_ATTEMPTS: u32 = 150;
 
 pub(super) fn lower(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Workload> {
     let patroni = citus.patroni();
-    let nodes = citus.nodes();
+    let nodes = citus.admin_groups();
     let database = citus.databases.first().map(|set| &set.value.name);
     let database = database.expect("a checked component has one database");
     let mut workloads = Vec::new();
-    for number in citus.numbers() {
-        let group = citus.group(number);
+    for number in citus.group_numbers() {
+        let group = citus.group_name(number);
         let summary = match number {
             0 => Words::new(
                 "Citus coordinator under Patroni",
@@ -58,34 +58,34 @@ pub(super) fn lower(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Workload> {
             patroni: &patroni,
             group: &group,
             base: &CITUS,
-            share: Some(CitusGroup {
+            citus_group: Some(CitusGroup {
                 number,
                 database,
-                nodes: &nodes,
+                admin_groups: &nodes,
             }),
         };
-        let mut members = lower::members(&servers, summary, lowering);
+        let mut members = lower::members_workload(&servers, summary, lowering);
         members.membership.transfer = Some(match citus.members_of_group() {
             1 => Transfer::Copied,
             _ => Transfer::Rebuilt,
         });
         citus.sizes().describe(&lowering.site, &mut members);
         members.internal.removal_guard =
-            (number == 0).then(|| super::scaling::guard(citus, lowering));
+            (number == 0).then(|| super::scaling::scaling_guard(citus, lowering));
         workloads.push(scripts::with_scripts(members, citus, number, lowering));
     }
     // The task runs in the same image as the servers.
     let build = workloads[0].build.clone();
-    let finish = finish(citus, &patroni, lowering);
+    let finish = finish_task(citus, &patroni, lowering);
     workloads.push(without_anonymous_volume(Workload { build, ..finish }));
-    workloads.extend(citus.numbers().filter_map(|number| {
-        let (group, exporter) = (citus.group(number), citus.exporter(number));
+    workloads.extend(citus.group_numbers().filter_map(|number| {
+        let (group, exporter) = (citus.group_name(number), citus.exporter_group(number));
         postgres::exporter(&citus.meta, &group, &exporter, lowering)
     }));
     workloads
 }
 
-fn finish(citus: &Citus, patroni: &Patroni, lowering: &Lowering<'_>) -> Workload {
+fn finish_task(citus: &Citus, patroni: &Patroni, lowering: &Lowering<'_>) -> Workload {
     let meta = &citus.meta;
     let contents = patroni.contents();
     let addresses = |number| citus.addresses(number, lowering);
@@ -95,22 +95,25 @@ fn finish(citus: &Citus, patroni: &Patroni, lowering: &Lowering<'_>) -> Workload
     let script = template::render(
         "finish.sh",
         include_str!("finish.sh.hbs"),
-        &Finish {
+        &FinishScriptValues {
             tries: MAX_ATTEMPTS,
             transport: tls::parameters(&Transport::of(patroni.encryption(&lowering.site)), '&'),
             role: contents.role(),
             database: contents.databases().concat(),
-            owner: owner.map(|owner| in_sql(owner.as_str()).into_owned()),
+            owner: owner.map(|owner| quote_identifier(owner.as_str()).into_owned()),
             workers: citus.workers_or_default().value,
-            groups: citus.numbers().map(addresses).collect(),
+            groups: citus.group_numbers().map(addresses).collect(),
             coordinator: addresses(0),
-            pooling: contents.lookups(lowering).into_iter().next(),
+            pooling: contents.auth_lookup_sql(lowering).into_iter().next(),
         },
     );
     let password = Symbol::Secret(meta.secret("superuser-password"));
     Workload {
         kind: Kind::Task {
-            after: citus.numbers().map(|number| citus.group(number)).collect(),
+            after: citus
+                .group_numbers()
+                .map(|number| citus.group_name(number))
+                .collect(),
         },
         user: Some("postgres".to_owned()),
         command: ["sh", "/etc/citus/finish.sh"].map(Text::from).to_vec(),
@@ -124,12 +127,12 @@ fn finish(citus: &Citus, patroni: &Patroni, lowering: &Lowering<'_>) -> Workload
             )],
         }],
         init: true,
-        unprivileged: Some((999, 999)),
+        unprivileged_user: Some((999, 999)),
         // The image declares a volume in the last folder, and each run would leave one behind.
         scratch: vec![checked("/tmp"), checked("/var/lib/postgresql/data")],
         ..lowering.workload(
             meta,
-            &citus.task(),
+            &citus.finish_task_name(),
             Words::new(
                 "finishes setting up the database that Patroni created; safe to rerun",
                 "补全 Patroni 创建的数据库，可重复运行",

@@ -34,14 +34,14 @@ use crate::product::etcd::EtcdRef;
 use crate::product::postgres::common::image::CITUS;
 use crate::product::postgres::common::{
     Contents, HaMode, ParameterName, Postgres, REST, SQL, Server, ServerParameter, SqlDatabase,
-    SqlName, SqlUser, UPGRADE, archive, monitoring as postgres, refused, settings, tls,
+    SqlName, SqlUser, UPGRADE, archive, monitoring as postgres, rejected_inputs, settings, tls,
 };
 use crate::product::postgres::patroni::{
     self, EtcdAddress, EtcdCa, Patroni, changes, with_elections,
 };
 use crate::report::Origin;
 
-pub(super) use check::{GROUPS, ONE_DATABASE, images as check_images};
+pub(super) use check::{GROUPS, ONE_DATABASE, check_images};
 
 with_elections! {
     archive_port = "8440";
@@ -78,10 +78,10 @@ with_elections! {
 /// The maximum number of worker groups. It is above any real need, and keeps a typing error from creating thousands of members.
 const MAX_WORKERS: u32 = 32;
 
-const fn upgrade(step: VersionStep) -> Upgrade {
+const fn upgrade_rule(max_step: VersionStep) -> Upgrade {
     Upgrade {
         image: CITUS.image,
-        step,
+        max_step,
         instead: "Citus refuses queries until its extension has the version of its library, and Lurus does not update it: keep the first two numbers of the version, or dump the data and load it into a new cluster",
         ..UPGRADE
     }
@@ -89,9 +89,9 @@ const fn upgrade(step: VersionStep) -> Upgrade {
 
 /// Together, these allow only another patch release of a supported version.
 const UPGRADES: &[Upgrade] = &[
-    upgrade(VersionStep::NextMinor),
-    upgrade(VersionStep::Through([14, 0, u32::MAX])),
-    upgrade(VersionStep::Through([14, 1, u32::MAX])),
+    upgrade_rule(VersionStep::NextMinor),
+    upgrade_rule(VersionStep::Through([14, 0, u32::MAX])),
+    upgrade_rule(VersionStep::Through([14, 1, u32::MAX])),
 ];
 
 impl Postgres for CitusRef {
@@ -99,8 +99,8 @@ impl Postgres for CitusRef {
 }
 
 impl Citus {
-    pub(in crate::product) fn pause(&self, site: &Site<'_>) -> FailoverTime {
-        let mut pause = self.patroni().pause(site);
+    pub(in crate::product) fn failover_pause(&self, site: &Site<'_>) -> FailoverTime {
+        let mut pause = self.patroni().failover_pause(site);
         pause.exclusions.push("queries that wait for a lost worker");
         pause
     }
@@ -110,7 +110,7 @@ impl Citus {
         declaration: &Declaration,
         site: &Site<'_>,
     ) -> Vec<Promotion> {
-        let (patroni, groups) = (self.patroni(), self.servers_of(declaration).iter());
+        let (patroni, groups) = (self.patroni(), self.server_groups(declaration).iter());
         groups
             .filter_map(|group| patroni.promotion(group, site))
             .collect()
@@ -124,7 +124,7 @@ impl Citus {
             parameters: &self.parameters,
             scheme: HaMode::Elected,
             synchronous: self.synchronous_or_default().value,
-            image: Some((&CITUS, CITUS.built)),
+            image: Some((&CITUS, CITUS.built_image)),
             sizes: Some(self.sizes()),
             query_statistics: self.query_statistics_or_default().value,
         }
@@ -168,8 +168,8 @@ impl Citus {
     }
 
     /// The declared groups that elect a primary.
-    pub(super) fn servers_of<'d>(&self, declaration: &'d Declaration) -> &'d [Group] {
-        let servers = self.numbers().count();
+    pub(super) fn server_groups<'d>(&self, declaration: &'d Declaration) -> &'d [Group] {
+        let servers = self.group_numbers().count();
         &declaration.groups[..servers]
     }
 
@@ -179,20 +179,20 @@ impl Citus {
     }
 
     /// The numbers of the groups. The coordinator is group 0.
-    fn numbers(&self) -> impl Iterator<Item = u32> + use<> {
+    fn group_numbers(&self) -> impl Iterator<Item = u32> + use<> {
         0..=self.workers_or_default().value.min(MAX_WORKERS)
     }
 
     /// The name of a group. The coordinator's group has the name of the component, because a proxy in front of the component is a
     /// proxy in front of the coordinator.
-    fn group(&self, number: u32) -> Name {
+    fn group_name(&self, number: u32) -> Name {
         match number {
             0 => self.meta.name.value.clone(),
             _ => self.meta.derive(&format!("worker-{number}")),
         }
     }
 
-    fn exporter(&self, number: u32) -> Name {
+    fn exporter_group(&self, number: u32) -> Name {
         match number {
             0 => self.meta.derive("exporter"),
             _ => self.meta.derive(&format!("worker-{number}-exporter")),
@@ -200,14 +200,14 @@ impl Citus {
     }
 
     /// The task that finishes the database.
-    fn task(&self) -> Name {
+    fn finish_task_name(&self) -> Name {
         self.meta.derive("finish")
     }
 
     /// Every group that logs in to servers as the administrator.
-    fn nodes(&self) -> Vec<Name> {
-        let servers = self.numbers().map(|number| self.group(number));
-        servers.chain([self.task()]).collect()
+    fn admin_groups(&self) -> Vec<Name> {
+        let servers = self.group_numbers().map(|number| self.group_name(number));
+        servers.chain([self.finish_task_name()]).collect()
     }
 
     /// Every member of a group, primary or replica, at one of its ports.
@@ -221,7 +221,7 @@ impl Citus {
 
     /// The members of a group, as `address:port,…`.
     fn addresses(&self, number: u32, lowering: &Lowering<'_>) -> String {
-        let peers = lowering.peers(&self.group(number), SQL);
+        let peers = lowering.peers(&self.group_name(number), SQL);
         Vec::from_iter(peers.iter().map(ToString::to_string)).join(",")
     }
 
@@ -236,7 +236,7 @@ impl Citus {
     }
 
     fn exporters(&self, number: u32, site: &Site<'_>) -> Option<Group> {
-        let (name, hosts) = (self.exporter(number), self.hosts(number));
+        let (name, hosts) = (self.exporter_group(number), self.hosts(number));
         let port = self.exporter_port_or_default();
         let mut group = postgres::exporters(&self.meta, site, &name, &hosts, port)?;
         shift_ports(&mut group.members, number);
@@ -268,24 +268,27 @@ impl Component for Citus {
         let origin = &meta.name.origin;
         let task = Group {
             task: true,
-            ..Group::new(self.task(), place_task(meta, site, &self.task()))
+            ..Group::new(
+                self.finish_task_name(),
+                place_task(meta, site, &self.finish_task_name()),
+            )
         };
         let mut declaration = Declaration {
             image: Some("citus"),
             endpoints: patroni
                 .endpoints(
-                    &patroni::configuration::lock(&patroni, site.cluster, Some(0)),
+                    &patroni::configuration::lock_name(&patroni, site.cluster, Some(0)),
                     site,
                 )
                 .into(),
             secrets: patroni.secrets().collect(),
-            in_data: patroni.secrets_in_data(),
+            data_secrets: patroni.secrets_in_data(),
             ..Declaration::default()
         };
-        let (memory, ports) = (self.sizes().on(site).memory, patroni.ports(site));
+        let (memory, ports) = (self.sizes().sizes_for(site).memory, patroni.ports(site));
         let mut exporting = Vec::new();
-        for number in self.numbers() {
-            let group = self.group(number);
+        for number in self.group_numbers() {
+            let group = self.group_name(number);
             let exporters = self.exporters(number, site);
             let exporter = exporters.as_ref().map(|group| &group.name);
             let what = match number {
@@ -311,7 +314,7 @@ impl Component for Citus {
                     ..Endpoint::new(name, protocol, group.clone(), port, Reach::Each)
                 });
             }
-            let others = self.numbers().filter(|other| *other != number);
+            let others = self.group_numbers().filter(|other| *other != number);
             let reached =
                 others.flat_map(|other| [SQL, REST].map(|port| self.endpoint(other, port)));
             let connect = |group: &Name, endpoint| Need {
@@ -342,19 +345,19 @@ impl Component for Citus {
     }
 
     fn differs_in_development(&self) -> bool {
-        self.sizes().follow_hosts()
+        self.sizes().depends_on_hosts()
     }
 
     fn data(&self, site: &Site<'_>) -> Option<Data> {
-        Some(archive::data(
-            self.numbers().map(|number| self.group(number)),
-            self.sizes().on(site).disk,
+        Some(archive::backup_data(
+            self.group_numbers().map(|number| self.group_name(number)),
+            self.sizes().sizes_for(site).disk,
         ))
     }
 
     fn changed_defaults(&self, _cluster: &Cluster) -> Vec<ChangedDefault> {
-        let relies = self.patroni().is_strict() && self.synchronous_strict.is_none();
-        let strict = relies.then_some(super::common::STRICT);
+        let relies_on_default = self.patroni().is_strict() && self.synchronous_strict.is_none();
+        let strict = relies_on_default.then_some(super::common::PATRONI_STRICT_MODE);
         super::common::changed_defaults(
             &self.parameters,
             &self.databases,
@@ -367,9 +370,12 @@ impl Component for Citus {
         Speaks::Tls
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
-        let groups: Vec<Name> = self.numbers().map(|number| self.group(number)).collect();
-        tls::encrypted(&groups, lowering)
+    fn encryption_steps(&self, lowering: &Lowering<'_>) -> EncryptionState {
+        let groups: Vec<Name> = self
+            .group_numbers()
+            .map(|number| self.group_name(number))
+            .collect();
+        tls::encryption_state(&groups, lowering)
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -395,19 +401,22 @@ impl Component for Citus {
     fn refused(&self) -> Vec<&Refused> {
         let refusals = self.meta.refused.iter();
         refusals
-            .chain(refused(&self.databases, &self.users))
+            .chain(rejected_inputs(&self.databases, &self.users))
             .collect()
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
-        let groups = self.numbers().map(|number| self.group(number));
+    fn drift_checks(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+        let groups = self.group_numbers().map(|number| self.group_name(number));
         groups
-            .flat_map(|group| changes::comparisons(&group, lowering))
+            .flat_map(|group| changes::drift_checks(&group, lowering))
             .collect()
     }
 
     fn rotations(&self, lowering: &Lowering<'_>) -> Vec<Rotation> {
-        let groups: Vec<Name> = self.numbers().map(|number| self.group(number)).collect();
+        let groups: Vec<Name> = self
+            .group_numbers()
+            .map(|number| self.group_name(number))
+            .collect();
         changes::rotations(&self.patroni(), &groups, lowering)
     }
 }

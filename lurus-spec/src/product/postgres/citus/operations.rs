@@ -7,7 +7,7 @@ use crate::plan::{Details, Procedure, runbook};
 use crate::product::postgres::citus::Citus;
 use crate::product::postgres::common::REST;
 use crate::product::postgres::common::collation;
-use crate::product::postgres::common::image::{CITUS, installed};
+use crate::product::postgres::common::image::{CITUS, patroni_release};
 use crate::product::postgres::patroni::configuration::scope;
 use crate::product::postgres::patroni::operations::needs_slot_cleanup;
 use crate::product::postgres::patroni::timelines;
@@ -24,8 +24,9 @@ const CHINESE: &str = concat!(
 );
 
 pub(super) fn operations(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Procedure> {
-    let mut all = data(citus, lowering).map_or_default(|data| runbook(ENGLISH, CHINESE, &data));
-    let groups = Vec::from_iter(citus.numbers().map(|number| citus.group(number)));
+    let mut all =
+        template_data(citus, lowering).map_or_default(|data| runbook(ENGLISH, CHINESE, &data));
+    let groups = Vec::from_iter(citus.group_numbers().map(|number| citus.group_name(number)));
     all.extend(timelines::operations(
         &citus.meta.name.value,
         &groups,
@@ -35,7 +36,7 @@ pub(super) fn operations(citus: &Citus, lowering: &Lowering<'_>) -> Vec<Procedur
 }
 
 pub(super) fn automate(citus: &Citus, lowering: &Lowering<'_>, details: &mut Details) {
-    let groups = Vec::from_iter(citus.numbers().map(|number| citus.group(number)));
+    let groups = Vec::from_iter(citus.group_numbers().map(|number| citus.group_name(number)));
     collation::automate(
         &citus.meta.name.value,
         &groups,
@@ -44,15 +45,15 @@ pub(super) fn automate(citus: &Citus, lowering: &Lowering<'_>, details: &mut Det
         details,
     );
     timelines::automate(&citus.meta.name.value, &groups, lowering, details);
-    if let Some(data) = data(citus, lowering) {
+    if let Some(data) = template_data(citus, lowering) {
         details.automate(&citus.meta.name.value, ENGLISH, &data);
     }
 }
 
-fn data(citus: &Citus, lowering: &Lowering<'_>) -> Option<Value> {
+fn template_data(citus: &Citus, lowering: &Lowering<'_>) -> Option<Value> {
     let groups: Vec<(u32, Vec<Peer>)> = citus
-        .numbers()
-        .map(|number| (number, lowering.peers(&citus.group(number), REST)))
+        .group_numbers()
+        .map(|number| (number, lowering.peers(&citus.group_name(number), REST)))
         .collect();
     let members: Vec<&Peer> = groups.iter().flat_map(|(_, own)| own).collect();
     let [first, others @ ..] = members.as_slice() else {
@@ -69,7 +70,7 @@ fn data(citus: &Citus, lowering: &Lowering<'_>) -> Option<Value> {
     });
     let shown: Vec<Value> = shown.collect();
     let patroni = citus.patroni();
-    let version = installed(&patroni.meta, &CITUS, &lowering.site);
+    let version = patroni_release(&patroni.meta, &CITUS, &lowering.site);
     let broken = groups
         .last()
         .and_then(|(_, members)| members.get(1..)?.last());
@@ -87,7 +88,7 @@ fn data(citus: &Citus, lowering: &Lowering<'_>) -> Option<Value> {
         "example": shown.last(),
         "database": patroni.contents().databases().concat(),
         "scope": scope(&patroni, lowering.site.cluster),
-        "task": citus.task(),
+        "task": citus.finish_task_name(),
         "strict": patroni.is_strict(),
         "scripts": "/etc/patroni",
         "ttl": citus.ttl_or_default().value.to_string(),

@@ -29,12 +29,12 @@ pub(super) fn change_cost(
     };
     Some(ChangeCost {
         cost: OptionCost::Procedure,
-        told: Some(explanation),
+        warning: Some(explanation),
     })
 }
 
 /// Its query is part of the command, because the coordinator still has the files of the former description.
-pub(super) fn guard(citus: &Citus, lowering: &Lowering<'_>) -> RemovalGuard {
+pub(super) fn scaling_guard(citus: &Citus, lowering: &Lowering<'_>) -> RemovalGuard {
     let (name, workers) = (&citus.meta.name.value, citus.workers_or_default().value);
     let query = include_str!("files/removal.sql").replace(":workers", &workers.to_string());
     let database = citus.contents().databases().concat();

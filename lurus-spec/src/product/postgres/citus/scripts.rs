@@ -9,7 +9,7 @@ use crate::template;
 
 /// The values of `groups.sh.hbs`.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Groups {
+pub(super) struct GroupsScriptValues {
     group: u32,
     workers: u32,
     cluster: String,
@@ -38,8 +38,8 @@ pub(super) fn with_scripts(
     lowering: &Lowering<'_>,
 ) -> Workload {
     let contents = citus.contents();
-    let others = contents.others().map(|user| user.name.to_string());
-    let groups = Groups {
+    let others = contents.other_users().map(|user| user.name.to_string());
+    let groups = GroupsScriptValues {
         group,
         workers: citus.workers_or_default().value,
         cluster: lowering.site.folder.to_string(),

@@ -10,8 +10,8 @@ use crate::product::etcd::{Etcd, EtcdRef};
 use crate::product::haproxy::HaProxy;
 use crate::product::pgbouncer::{PgBouncer, PgBouncerRef};
 use crate::product::postgres::citus::Citus;
-use crate::product::postgres::citus::lower::Finish;
-use crate::product::postgres::citus::scripts::Groups;
+use crate::product::postgres::citus::lower::FinishScriptValues;
+use crate::product::postgres::citus::scripts::GroupsScriptValues;
 use crate::product::postgres::common::Postgres;
 use crate::product::postgres::managed::ManagedPostgres;
 use crate::product::postgres::patroni::Patroni;
@@ -21,13 +21,13 @@ use crate::template::check_against;
 
 #[test]
 fn the_template_reads_what_it_is_given() {
-    let finish = Finish {
+    let finish = FinishScriptValues {
         groups: vec![String::new()],
-        ..Finish::default()
+        ..FinishScriptValues::default()
     };
     let mut errors = check_against(include_str!("finish.sh.hbs"), &finish);
     let groups = include_str!("files/groups.sh.hbs");
-    errors.extend(check_against(groups, &Groups::default()));
+    errors.extend(check_against(groups, &GroupsScriptValues::default()));
     assert!(errors.is_empty(), "{errors:?}");
 }
 
@@ -172,7 +172,8 @@ fn the_tag_updates_postgres_to_a_release_without_them() {
 #[test]
 fn diff_names_the_procedure_for_another_number_of_workers() {
     let told = |before, after| {
-        Citus::new("pg").change_costs(&crate::fixture::inventory())("workers", before, after)?.told
+        Citus::new("pg").change_costs(&crate::fixture::inventory())("workers", before, after)?
+            .warning
     };
     assert!(told(None, Some("1")).unwrap().contains(" drain "));
     assert!(told(Some("9"), Some("10")).unwrap().contains(" rebalance"));
@@ -212,7 +213,7 @@ fn streaming(_: &EtcdRef) -> Streaming {
 }
 
 /// A system on any scheme: changing it is changing what `pg` is.
-fn on<C>(mut cluster: Cluster, pg: impl FnOnce(&EtcdRef) -> C) -> Cluster
+fn cluster_on_scheme<C>(mut cluster: Cluster, pg: impl FnOnce(&EtcdRef) -> C) -> Cluster
 where
     C: Component + Described,
     C::Ref: Postgres,
@@ -236,20 +237,20 @@ where
 #[test]
 fn the_scheme_is_one_line_and_what_cannot_follow_is_a_finding() {
     let claim = || cluster().survives(Loss::of(1).hosts());
-    let two = on(claim(), |etcd| citus(etcd).database("ledger"));
-    let other = on(claim(), |etcd| {
+    let two = cluster_on_scheme(claim(), |etcd| citus(etcd).database("ledger"));
+    let other = cluster_on_scheme(claim(), |etcd| {
         Citus::new("pg").on(NODES).etcd(etcd).database("ledger")
     });
-    let managed = on(claim(), |_| {
+    let managed = cluster_on_scheme(claim(), |_| {
         let pg = ManagedPostgres::new("pg").host("pg.example.com");
         pg.database("orders")
     });
     let outcomes = [
-        ("patroni", on(claim(), patroni)),
-        ("citus", on(claim(), citus)),
+        ("patroni", cluster_on_scheme(claim(), patroni)),
+        ("citus", cluster_on_scheme(claim(), citus)),
         ("citus, with a second database", two),
         ("citus, without the database that is asked for", other),
-        ("streaming", on(claim(), streaming)),
+        ("streaming", cluster_on_scheme(claim(), streaming)),
         ("managed", managed),
     ]
     .map(|(scheme, cluster)| format!("{scheme}: {:?}", codes(&cluster)));
@@ -299,9 +300,9 @@ fn no_scheme_finds_the_data_of_another() {
         workload.volumes.iter().map(|volume| volume.name).collect()
     };
     let kept = [
-        volumes(on(cluster(), patroni)),
-        volumes(on(cluster(), citus)),
-        volumes(on(cluster(), streaming)),
+        volumes(cluster_on_scheme(cluster(), patroni)),
+        volumes(cluster_on_scheme(cluster(), citus)),
+        volumes(cluster_on_scheme(cluster(), streaming)),
     ];
     assert_eq!(kept, [["data"], ["citus-data"], ["streaming-data"]]);
 }

@@ -8,7 +8,7 @@ const SUMMARY: &str = "SELECT 'primary' || coalesce('; lag: ' || (SELECT string_
     WHERE NOT pg_is_in_recovery()";
 
 /// What restores keep beside the data of a member. Without a primary it says nothing, because `status` knows that case by the silence.
-const RECOVERED: &str = "SELECT about FROM (\
+const RESTORE_LEFTOVERS_QUERY: &str = "SELECT about FROM (\
     SELECT pg_read_file('../recovered/' || name || '/about', 0, 200, true) FROM unnest('{past,prepared}'::text[]) AS name \
     UNION ALL SELECT 'the data that a restore has replaced' WHERE (pg_stat_file('../replaced', true)).isdir) AS kept (about) \
     WHERE about <> '' AND (NOT pg_is_in_recovery() OR EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming'))";
@@ -22,7 +22,7 @@ pub(in crate::product::postgres) fn describe(servers: &mut Workload, contents: &
             "-c",
             SUMMARY,
             "-c",
-            RECOVERED,
+            RESTORE_LEFTOVERS_QUERY,
         ]
         .map(Text::literal)
         .into(),

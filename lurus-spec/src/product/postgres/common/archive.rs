@@ -34,10 +34,10 @@ use crate::template;
 pub(in crate::product) const ARCHIVE: &str = "archive";
 
 /// The script that makes a certificate for one side.
-pub(in crate::product) const LINK: &str = include_str!("archive/link.sh");
+pub(in crate::product) const CERTIFICATE_SCRIPT: &str = include_str!("archive/link.sh");
 
 /// The functions behind `restore_command`. They are a part of `member.sh`, because one more mounted file would restart the members.
-pub(in crate::product) const FETCH: &str = include_str!("archive/fetch.sh");
+pub(in crate::product) const WAL_FETCH_FUNCTIONS: &str = include_str!("archive/fetch.sh");
 
 macro_rules! scripts {
     ($($name:literal),*) => {
@@ -46,7 +46,7 @@ macro_rules! scripts {
 }
 
 /// The scripts that recover a server into a folder of its own. The repository has them too, for its restore tests.
-pub(in crate::product) const RECOVERY: [(&str, &str); 6] = scripts![
+pub(in crate::product) const RECOVERY_SCRIPTS: [(&str, &str); 6] = scripts![
     "recover.sh",
     "corruption.py",
     "history.py",
@@ -56,7 +56,7 @@ pub(in crate::product) const RECOVERY: [(&str, &str); 6] = scripts![
 ];
 
 /// The other scripts that each run reads again, so that a change restarts nothing.
-const ON_DEMAND: [(&str, &str); 18] = scripts![
+const ON_DEMAND_SCRIPTS: [(&str, &str); 18] = scripts![
     "push.sh",
     "dropped.sh",
     "one-table.sh",
@@ -78,14 +78,14 @@ const ON_DEMAND: [(&str, &str); 18] = scripts![
 ];
 
 /// The folder of the data in a member.
-const DATA: &str = "/var/lib/postgresql/data/pgdata";
+const DATA_DIR: &str = "/var/lib/postgresql/data/pgdata";
 
 /// Where the files are mounted.
-const MOUNT: &str = "/etc/pgbackrest";
+const MOUNT_PATH: &str = "/etc/pgbackrest";
 
 /// Values for `member.conf.hbs`.
 #[derive(Debug, Default, Serialize)]
-pub(in crate::product) struct Member {
+pub(in crate::product) struct MemberConfValues {
     bind: String,
     port: String,
     /// The address of the repository.
@@ -113,12 +113,12 @@ pub(in crate::product) fn port(
 }
 
 /// What becomes of the data of these groups, of which each has an archive of its own.
-pub(in crate::product) fn data(groups: impl IntoIterator<Item = Name>, disk: Size) -> Data {
+pub(in crate::product) fn backup_data(groups: impl IntoIterator<Item = Name>, disk: Size) -> Data {
     let groups = groups.into_iter().map(|group| WalArchiveGroup {
         group,
         files: ARCHIVE.into(),
         sql: SQL.into(),
-        folder: checked(DATA),
+        data_dir: checked(DATA_DIR),
     });
     let groups: Vec<WalArchiveGroup> = groups.collect();
     let count = u64::try_from(groups.len()).unwrap_or(u64::MAX);
@@ -131,9 +131,9 @@ pub(in crate::product) fn data(groups: impl IntoIterator<Item = Name>, disk: Siz
 /// The endpoint of a group's port: `archive` if the group has the name of its component, and `worker-1-archive` for the
 /// group `pg-worker-1` of the component `pg`.
 pub(in crate::product) fn endpoint_of(component: &Name, group: &Name, port: &str) -> PortName {
-    let own = group.as_str().strip_prefix(component.as_str());
-    match own.and_then(|own| own.strip_prefix('-')) {
-        Some(own) => format!("{own}-{port}").into(),
+    let group_suffix = group.as_str().strip_prefix(component.as_str());
+    match group_suffix.and_then(|group_suffix| group_suffix.strip_prefix('-')) {
+        Some(group_suffix) => format!("{group_suffix}-{port}").into(),
         None => port.to_owned().into(),
     }
 }
@@ -155,13 +155,13 @@ pub(in crate::product) fn declare(
     group: &Name,
 ) {
     let component = &meta.name;
-    let Some(keeper) = site.backed_up_by(&component.value) else {
+    let Some(backups_component) = site.backed_up_by(&component.value) else {
         return;
     };
     let name = endpoint_of(&component.value, group, ARCHIVE);
     declaration.endpoints.push(endpoint(name, group));
     let repository = EndpointRef {
-        component: keeper.clone(),
+        component: backups_component.clone(),
         endpoint: ARCHIVE.into(),
     };
     // Without it, members keep their log until it is back.
@@ -189,7 +189,7 @@ pub(in crate::product) fn settings(
         ("archive_timeout", format!("{}s", longest.as_secs())),
         (
             "archive_command",
-            format!("PGBACKREST_STANZA={group} sh {MOUNT}/push.sh %p"),
+            format!("PGBACKREST_STANZA={group} sh {MOUNT_PATH}/push.sh %p"),
         ),
         (
             "restore_command",
@@ -202,47 +202,57 @@ pub(in crate::product) fn settings(
 /// The longest time until a part of the log is sent although it is not full. The component that keeps the backups promises
 /// it.
 fn archive_timeout(component: &Name, site: &Site<'_>) -> Option<Duration> {
-    let keeper = site.backed_up_by(component)?;
-    let mut all = site.described.components.iter();
-    let keeper = all.find(|other| &other.meta().name.value == keeper)?;
-    Some(keeper.recovery_objectives(site, component)?.losing.value)
+    let backups_component = site.backed_up_by(component)?;
+    let mut all = site.description.components.iter();
+    let backups_component = all.find(|other| &other.meta().name.value == backups_component)?;
+    Some(
+        backups_component
+            .recovery_objectives(site, component)?
+            .rpo
+            .value,
+    )
 }
 
 /// The secret from which both sides of an archive make the certificates by which they know each other.
-fn link(keeper: &Name) -> SecretName {
-    checked(&format!("{keeper}-link"))
+fn certificate_secret(backups_component: &Name) -> SecretName {
+    checked(&format!("{backups_component}-link"))
 }
 
 /// The variables from which a member makes its certificate. Both sides get the same secret.
-pub(in crate::product) fn link_variables(keeper: &Name) -> [(&'static str, Text); 2] {
+pub(in crate::product) fn certificate_variables(
+    backups_component: &Name,
+) -> [(&'static str, Text); 2] {
     [
-        ("LINK_SECRET", Symbol::Secret(link(keeper)).into()),
+        (
+            "LINK_SECRET",
+            Symbol::Secret(certificate_secret(backups_component)).into(),
+        ),
         ("LINK_ADDRESS", Symbol::OwnAddress.into()),
     ]
 }
 
 /// The members of a workload with everything that their archive needs; unchanged if nothing keeps backups of the component.
-pub(in crate::product) fn archived(
+pub(in crate::product) fn with_archive(
     mut workload: Workload,
     meta: &Meta,
     sizes: &Sizes,
     lowering: &Lowering<'_>,
 ) -> Workload {
-    let Some(keeper) = lowering.site.backed_up_by(&meta.name.value) else {
+    let Some(backups_component) = lowering.site.backed_up_by(&meta.name.value) else {
         return workload;
     };
     let group = &workload.name;
-    let files = files(group, keeper, sizes, lowering);
+    let files = files(group, backups_component, sizes, lowering);
     let stanza = Text::literal(group.as_str());
     let start = ["sh", "/etc/pgbackrest/start.sh"].map(Text::from);
     let command = std::mem::take(&mut workload.command);
     workload.command = start.into_iter().chain(command).collect();
-    let variables = link_variables(keeper).into_iter();
+    let variables = certificate_variables(backups_component).into_iter();
     let variables = variables.chain([("PGBACKREST_STANZA", stanza)]);
     let variables = variables.map(|(name, value)| (checked(name), value));
     workload.env.extend(variables);
     workload.config.push(ConfigDir {
-        mount: checked(MOUNT),
+        mount: checked(MOUNT_PATH),
         files,
     });
     // The program that sends the log leaves processes behind, which somebody has to reap.
@@ -250,13 +260,21 @@ pub(in crate::product) fn archived(
     workload
 }
 
-fn files(group: &Name, keeper: &Name, sizes: &Sizes, lowering: &Lowering<'_>) -> Vec<ConfigFile> {
-    let repository = lowering.peers(keeper, ARCHIVE).into_iter().next();
+fn files(
+    group: &Name,
+    backups_component: &Name,
+    sizes: &Sizes,
+    lowering: &Lowering<'_>,
+) -> Vec<ConfigFile> {
+    let repository = lowering
+        .peers(backups_component, ARCHIVE)
+        .into_iter()
+        .next();
     let repository = repository.expect("a checked component that keeps backups has a host");
     let configuration = template::render(
         "member.conf",
         include_str!("archive/member.conf.hbs"),
-        &Member {
+        &MemberConfValues {
             bind: Symbol::OwnBind.token(),
             port: Symbol::OwnPort(ARCHIVE.into()).token(),
             repository: repository.address,
@@ -264,7 +282,7 @@ fn files(group: &Name, keeper: &Name, sizes: &Sizes, lowering: &Lowering<'_>) ->
             queue: sizes.wal_queue.to_string(),
             processes: Some(sizes.processes).filter(|processes| *processes > 1),
             stanza: group.to_string(),
-            folder: DATA,
+            folder: DATA_DIR,
             sql: Symbol::OwnPort(SQL.into()).token(),
         },
     );
@@ -274,26 +292,26 @@ fn files(group: &Name, keeper: &Name, sizes: &Sizes, lowering: &Lowering<'_>) ->
     let mut files = vec![
         file("pgbackrest.conf", &configuration, Cost::Restart),
         file("start.sh", include_str!("archive/start.sh"), Cost::Restart),
-        file("link.sh", LINK, Cost::Restart),
+        file("link.sh", CERTIFICATE_SCRIPT, Cost::Restart),
     ];
     let loader = ("databases.sh", include_str!("files/databases.sh"));
     let collations = ("collations.sh", include_str!("files/collations.sh"));
-    let scripts = RECOVERY
+    let scripts = RECOVERY_SCRIPTS
         .into_iter()
-        .chain(ON_DEMAND)
+        .chain(ON_DEMAND_SCRIPTS)
         .chain([loader, collations]);
     files.extend(scripts.map(|(name, text)| file(name, text, Cost::Nothing)));
     files
 }
 
 /// How commands find and enter the recovered server of a group.
-pub(in crate::product) fn past_server() -> RecoveryServer {
+pub(in crate::product) fn recovered_server() -> RecoveryServer {
     let words = |words: &[&str]| words.iter().map(|word| Text::literal(word)).collect();
-    let program = format!("{MOUNT}/restore.py");
+    let program = format!("{MOUNT_PATH}/restore.py");
     RecoveryServer {
         presence_check: words(&["test", "-d", "/var/lib/postgresql/data/recovered/past"]),
         placement_check: words(&["python3", &program, "fits"]),
-        enter: words(&["python3", &program, "enter"]),
+        client_wrapper: words(&["python3", &program, "enter"]),
     }
 }
 

@@ -12,7 +12,7 @@ const BOUND_VALUES: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "-1",
     after: "0",
-    keep: Cow::Borrowed(".parameter(\"log_parameter_max_length\", \"-1\")"),
+    keep_call: Cow::Borrowed(".parameter(\"log_parameter_max_length\", \"-1\")"),
     effect: "slow statements are then logged without their bound values",
     needs_consent: false,
 };
@@ -22,7 +22,7 @@ const SOURCE: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "require",
     after: "verify-full",
-    keep: Cow::Borrowed(".source(\"…?sslmode=require\")"),
+    keep_call: Cow::Borrowed(".source(\"…?sslmode=require\")"),
     effect: "a move then stalls unless its source has a certificate from a public CA, or from that of `.source_ca(…)`",
     needs_consent: true,
 };
@@ -32,7 +32,7 @@ const LOCK_QUEUE: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "0s",
     after: "3s",
-    keep: Cow::Borrowed(".lock_queue_timeout(\"0s\")"),
+    keep_call: Cow::Borrowed(".lock_queue_timeout(\"0s\")"),
     effect: "a statement such as `ALTER TABLE` is then canceled if it waits longer for a lock while queries queue up behind it",
     needs_consent: false,
 };
@@ -42,29 +42,29 @@ const QUERY_STATISTICS: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "false",
     after: "true",
-    keep: Cow::Borrowed(".query_statistics(false)"),
+    keep_call: Cow::Borrowed(".query_statistics(false)"),
     effect: "the servers then load `pg_stat_statements`",
     needs_consent: false,
 };
 
 /// Patroni's, from three members on.
-pub(in crate::product) const STRICT: ChangedDefault = ChangedDefault {
+pub(in crate::product) const PATRONI_STRICT_MODE: ChangedDefault = ChangedDefault {
     option: "synchronous_strict",
     since: "0.8.0",
     before: "false",
     after: "true",
-    keep: Cow::Borrowed(".synchronous_strict(false)"),
+    keep_call: Cow::Borrowed(".synchronous_strict(false)"),
     effect: "commits then wait while no standby streams",
     needs_consent: false,
 };
 
 /// That of streaming replication, from three members on.
-pub(in crate::product) const SYNCHRONOUS: ChangedDefault = ChangedDefault {
+pub(in crate::product) const STREAMING_SYNCHRONOUS: ChangedDefault = ChangedDefault {
     option: "synchronous",
     since: "0.8.0",
     before: "false",
     after: "true",
-    keep: Cow::Borrowed(".synchronous(false)"),
+    keep_call: Cow::Borrowed(".synchronous(false)"),
     effect: "each commit then waits for a standby, also while none streams",
     needs_consent: false,
 };
@@ -84,7 +84,7 @@ pub(in crate::product) fn changed_defaults(
     let described = databases.iter().flat_map(|set| &set.value.extensions);
     let named = settings::named_libraries(parameters).map(|(name, _)| name);
     let mut loaded = described.map(|set| set.value.as_str()).chain(named);
-    let had_statistics = loaded.any(|name| name == extensions::STATISTICS);
+    let had_statistics = loaded.any(|name| name == extensions::STATISTICS_EXTENSION);
     let all = [
         (QUERY_STATISTICS, !had_statistics),
         (BOUND_VALUES, !is_set),

@@ -7,13 +7,13 @@ use serde_json::json;
 use crate::component::Lowering;
 use crate::literal::{Image, Name};
 use crate::plan::Details;
-use crate::product::postgres::common::image::{CITUS, DEBIAN, POSTGRES};
+use crate::product::postgres::common::image::{CITUS, DEBIAN_RELEASES, POSTGRES};
 
 const UBUNTU: [&str; 3] = ["focal", "jammy", "noble"];
 
 /// What the official tags without a suffix are built on, by major and minor version. Those that were current when the default
 /// changed are left out, because they may have been published on both.
-const UNSUFFIXED: [(u64, RangeInclusive<u64>, &str); 7] = [
+const UNSUFFIXED_TAG_BASES: [(u64, RangeInclusive<u64>, &str); 7] = [
     (15, 4..=12, "bookworm"),
     (15, 14..=20, "trixie"),
     (16, 0..=8, "bookworm"),
@@ -28,8 +28,9 @@ type Pin<'a> = (&'a str, &'a Image);
 
 fn system_release((name, image): Pin<'_>) -> Option<&str> {
     let mut words = image.tag().split('-');
-    let named = words
-        .find(|word| DEBIAN.contains(word) || UBUNTU.contains(word) || word.starts_with("alpine"));
+    let named = words.find(|word| {
+        DEBIAN_RELEASES.contains(word) || UBUNTU.contains(word) || word.starts_with("alpine")
+    });
     if let Some(named) = named {
         // Without a number, it is whichever release is the newest.
         return (named != "alpine").then_some(named);
@@ -38,7 +39,7 @@ fn system_release((name, image): Pin<'_>) -> Option<&str> {
         [12, 1, 0..=6] if name == CITUS.image => Some("bookworm"),
         [14, 1, 0] if name == CITUS.image => Some("trixie"),
         [major, minor] if name == POSTGRES.image || image.repository() == "postgres" => {
-            let mut known = UNSUFFIXED.iter();
+            let mut known = UNSUFFIXED_TAG_BASES.iter();
             let row = known.find(|(of, minors, _)| *of == major && minors.contains(&minor));
             row.map(|(.., release)| *release)
         }
@@ -47,7 +48,7 @@ fn system_release((name, image): Pin<'_>) -> Option<&str> {
 }
 
 /// A mirror or a first digest changes only the name.
-fn is_same(old: &Image, new: &Image) -> bool {
+fn is_same_image(old: &Image, new: &Image) -> bool {
     let [old_name, new_name] = [old, new].map(|image| image.repository().rsplit('/').next());
     let digests = old.digest().zip(new.digest());
     digests.map_or(
@@ -58,7 +59,7 @@ fn is_same(old: &Image, new: &Image) -> bool {
 
 /// Why the indexes may be corrupt on the new image, and what to do; `None` if both sort alike.
 pub(crate) fn collation_danger(old: Pin<'_>, new: Pin<'_>) -> Option<String> {
-    if is_same(old.1, new.1) {
+    if is_same_image(old.1, new.1) {
         return None;
     }
     let cause = match system_release(old).zip(system_release(new)) {

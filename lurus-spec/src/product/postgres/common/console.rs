@@ -16,6 +16,6 @@ pub(in crate::product) fn console(contents: &Contents<'_>) -> Console {
     let command = ["psql", "--set=HISTFILE=/dev/null", database.as_str()];
     Console {
         command: command.map(Text::literal).to_vec(),
-        writable: Some(["sh", "-c", IS_PRIMARY].map(Text::from).to_vec()),
+        writable_check: Some(["sh", "-c", IS_PRIMARY].map(Text::from).to_vec()),
     }
 }

@@ -15,7 +15,7 @@ pub(in crate::product) fn operations(
     lowering: &Lowering<'_>,
 ) -> Vec<Procedure> {
     let chinese = include_str!("copy.zh.md.hbs");
-    data(name, scripts, lowering).map_or_default(|data| runbook(ENGLISH, chinese, &data))
+    template_data(name, scripts, lowering).map_or_default(|data| runbook(ENGLISH, chinese, &data))
 }
 
 pub(in crate::product) fn automate(
@@ -24,12 +24,12 @@ pub(in crate::product) fn automate(
     lowering: &Lowering<'_>,
     details: &mut Details,
 ) {
-    if let Some(data) = data(name, scripts, lowering) {
+    if let Some(data) = template_data(name, scripts, lowering) {
         details.automate(name, ENGLISH, &data);
     }
 }
 
-fn data(name: &Name, scripts: &str, lowering: &Lowering<'_>) -> Option<Value> {
+fn template_data(name: &Name, scripts: &str, lowering: &Lowering<'_>) -> Option<Value> {
     let clients = lowering.clients(name).into_iter();
     let clients =
         clients.map(|client| json!({"name": client.name, "is_scheduled": client.is_scheduled}));

@@ -154,7 +154,7 @@ impl SqlDatabase {
     }
 
     #[track_caller]
-    fn publishing(
+    fn with_publication(
         mut self,
         option: &'static str,
         name: Input<PublicationName>,
@@ -212,14 +212,14 @@ impl SqlDatabase {
     #[must_use]
     #[track_caller]
     pub fn publication(self, name: impl Into<Input<PublicationName>>) -> Self {
-        self.publishing("publication", name.into(), true)
+        self.with_publication("publication", name.into(), true)
     }
 
     /// The same without any table. It belongs to the database's owner, whose migrations run `ALTER PUBLICATION … ADD TABLE …`.
     #[must_use]
     #[track_caller]
     pub fn empty_publication(self, name: impl Into<Input<PublicationName>>) -> Self {
-        self.publishing("empty_publication", name.into(), false)
+        self.with_publication("empty_publication", name.into(), false)
     }
 
     /// Its character encoding; `UTF8` unless set. Only a new database can get another encoding.
@@ -294,7 +294,7 @@ pub(in crate::product) fn change_cost(
         both.each_ref()
             .map(|own| own.details.iter().find_map(|it| it.strip_prefix(word)))
     };
-    let (cost, told) = match (detail("locale "), detail("source ")) {
+    let (cost, warning) = match (detail("locale "), detail("source ")) {
         ([before, after], _) if before != after => (
             OptionCost::DataDanger,
             Some(
@@ -310,7 +310,7 @@ pub(in crate::product) fn change_cost(
         (_, [None, Some(_)]) => (OptionCost::Recreate, None),
         _ => return None,
     };
-    Some(ChangeCost { cost, told })
+    Some(ChangeCost { cost, warning })
 }
 
 impl FromStr for SqlDatabase {
@@ -400,7 +400,7 @@ impl Nested for SqlDatabase {
             } else {
                 "empty"
             };
-            leaves.within("publication", &|leaves| {
+            leaves.add_nested("publication", &|leaves| {
                 leaves.key(name);
                 leaves.value("", &tables);
             });

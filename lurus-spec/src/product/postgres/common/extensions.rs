@@ -9,17 +9,17 @@ use crate::literal::Image;
 ///
 /// Only the primary runs jobs. After a failover the new one does, from its next full minute on: it has the same table of jobs. Nothing
 /// makes up for runs that were due while there was no primary.
-pub(in crate::product) const CRON: &str = "pg_cron";
+pub(in crate::product) const CRON_EXTENSION: &str = "pg_cron";
 
 /// The extension that counts the time of each statement, in all databases of a server.
-pub(in crate::product) const STATISTICS: &str = "pg_stat_statements";
+pub(in crate::product) const STATISTICS_EXTENSION: &str = "pg_stat_statements";
 
 /// A package with extensions. An image has it if its tag has its mark, as `4.1.6-pg16-pgvector` does. A release after
 /// the mark pins the package: `-pgvector0.8.1`.
 #[derive(Debug)]
 pub(in crate::product) struct Package {
     /// The part of an image's tag that says so.
-    pub(in crate::product) mark: &'static str,
+    pub(in crate::product) tag_marker: &'static str,
     /// The names of Debian's packages after `postgresql-16-`.
     names: &'static [&'static str],
     extensions: &'static [&'static str],
@@ -27,42 +27,42 @@ pub(in crate::product) struct Package {
 
 const PACKAGES: &[Package] = &[
     Package {
-        mark: "cron",
+        tag_marker: "cron",
         names: &["cron"],
-        extensions: &[CRON],
+        extensions: &[CRON_EXTENSION],
     },
     Package {
-        mark: "hll",
+        tag_marker: "hll",
         names: &["hll"],
         extensions: &["hll"],
     },
     Package {
-        mark: "hypopg",
+        tag_marker: "hypopg",
         names: &["hypopg"],
         extensions: &["hypopg"],
     },
     Package {
-        mark: "partman",
+        tag_marker: "partman",
         names: &["partman"],
         extensions: &["pg_partman"],
     },
     Package {
-        mark: "pgaudit",
+        tag_marker: "pgaudit",
         names: &["pgaudit"],
         extensions: &["pgaudit"],
     },
     Package {
-        mark: "pgvector",
+        tag_marker: "pgvector",
         names: &["pgvector"],
         extensions: &["vector"],
     },
     Package {
-        mark: "pgrouting",
+        tag_marker: "pgrouting",
         names: &["pgrouting"],
         extensions: &["pgrouting"],
     },
     Package {
-        mark: "postgis",
+        tag_marker: "postgis",
         names: &["postgis-3", "postgis-3-scripts"],
         extensions: &[
             "postgis",
@@ -72,41 +72,41 @@ const PACKAGES: &[Package] = &[
         ],
     },
     Package {
-        mark: "repack",
+        tag_marker: "repack",
         names: &["repack"],
         extensions: &["pg_repack"],
     },
     Package {
-        mark: "rum",
+        tag_marker: "rum",
         names: &["rum"],
         extensions: &["rum"],
     },
     Package {
-        mark: "sampling",
+        tag_marker: "sampling",
         names: &["pg-wait-sampling"],
         extensions: &["pg_wait_sampling"],
     },
     // This package and the next were part of PostGIS before its release 3.7.
     Package {
-        mark: "standardizer",
+        tag_marker: "standardizer",
         names: &["address-standardizer"],
         extensions: &["address_standardizer", "address_standardizer_data_us"],
     },
     Package {
-        mark: "tiger",
+        tag_marker: "tiger",
         names: &["postgis-tiger-geocoder"],
         extensions: &["postgis_tiger_geocoder"],
     },
     // The edition under the Apache License: without compression, continuous aggregates or policies.
     Package {
-        mark: "timescaledb",
+        tag_marker: "timescaledb",
         names: &["timescaledb"],
         extensions: &["timescaledb"],
     },
 ];
 
 /// Extensions and libraries that PostgreSQL 15 lacks, or for which it has no package. Each has the first major version with it.
-const LATER: [(&str, u64); 4] = [
+const NEWER_EXTENSIONS: [(&str, u64); 4] = [
     ("pg_logicalinspect", 18),
     ("pg_overexplain", 18),
     ("postgis_tiger_geocoder", 16),
@@ -114,7 +114,7 @@ const LATER: [(&str, u64); 4] = [
 ];
 
 /// What comes with PostgreSQL itself.
-const INCLUDED: &[&str] = &[
+const BUNDLED_EXTENSIONS: &[&str] = &[
     "amcheck",
     "autoinc",
     "bloom",
@@ -164,9 +164,9 @@ const INCLUDED: &[&str] = &[
 ];
 
 /// Extensions whose library the server loads when it starts (`shared_preload_libraries`). Each has the name of its library.
-const LOADED: [&str; 5] = [
-    CRON,
-    STATISTICS,
+const PRELOADED_EXTENSIONS: [&str; 5] = [
+    CRON_EXTENSION,
+    STATISTICS_EXTENSION,
     "pg_wait_sampling",
     "pgaudit",
     "timescaledb",
@@ -187,15 +187,15 @@ const STANDALONE_LIBRARIES: [&str; 7] = [
 #[derive(Debug)]
 pub(in crate::product) enum Source {
     /// Every image has it.
-    Included,
+    Bundled,
     /// An image has it only with this package.
     Packaged(&'static Package),
 }
 
 /// Where an extension is from; `None` if it is not known here.
 pub(in crate::product) fn source(extension: &str) -> Option<Source> {
-    if INCLUDED.contains(&extension) {
-        return Some(Source::Included);
+    if BUNDLED_EXTENSIONS.contains(&extension) {
+        return Some(Source::Bundled);
     }
     let mut packages = PACKAGES.iter();
     let package = packages.find(|package| package.extensions.contains(&extension));
@@ -207,46 +207,53 @@ pub(in crate::product) fn source_of_library(library: &str) -> Option<Source> {
     let name = library.trim_matches('"');
     match name.trim_prefix("$libdir/") {
         "pg_partman_bgw" => source("pg_partman"),
-        name if STANDALONE_LIBRARIES.contains(&name) => Some(Source::Included),
+        name if STANDALONE_LIBRARIES.contains(&name) => Some(Source::Bundled),
         name => source(name),
     }
 }
 
 /// The library that has to be loaded for the parameters with this prefix to have any effect.
 pub(in crate::product) fn library_of_prefix(prefix: &str) -> Option<&'static str> {
-    let name = if prefix == "cron" { CRON } else { prefix };
-    LOADED
+    let name = if prefix == "cron" {
+        CRON_EXTENSION
+    } else {
+        prefix
+    };
+    PRELOADED_EXTENSIONS
         .into_iter()
         .chain(STANDALONE_LIBRARIES)
         .find(|known| *known == name)
 }
 
 /// The extension in the package of this name, if an author wrote the package instead.
-pub(in crate::product) fn in_package(name: &str) -> Option<&'static str> {
+pub(in crate::product) fn extension_in_package(name: &str) -> Option<&'static str> {
     let mut packages = PACKAGES.iter();
-    let package = packages.find(|package| package.mark == name || package.names.contains(&name))?;
+    let package =
+        packages.find(|package| package.tag_marker == name || package.names.contains(&name))?;
     package.extensions.first().copied()
 }
 
 /// Every extension that is known here.
-pub(in crate::product) fn known() -> impl Iterator<Item = &'static str> {
+pub(in crate::product) fn known_extensions() -> impl Iterator<Item = &'static str> {
     let packaged = PACKAGES.iter().flat_map(|package| package.extensions);
-    INCLUDED.iter().chain(packaged).copied()
+    BUNDLED_EXTENSIONS.iter().chain(packaged).copied()
 }
 
 /// The library that an extension needs from the start of the server.
-pub(in crate::product) fn library(extension: &str) -> Option<&'static str> {
-    LOADED.into_iter().find(|loaded| *loaded == extension)
+pub(in crate::product) fn preload_library(extension: &str) -> Option<&'static str> {
+    PRELOADED_EXTENSIONS
+        .into_iter()
+        .find(|loaded| *loaded == extension)
 }
 
 /// The server in an image that is too old for an extension, and the first major version that is not. An image may have two servers:
 /// its own, of this major version, and that of the former data, as in `4.1.6-pg17-from16`.
-pub(in crate::product) fn too_old(
+pub(in crate::product) fn unmet_min_version(
     extension: &str,
     image: &Image,
     major: u64,
 ) -> Option<(u64, u64)> {
-    let mut later = LATER.into_iter();
+    let mut later = NEWER_EXTENSIONS.into_iter();
     let (_, first) = later.find(|(name, _)| *name == extension)?;
     let mut parts = image.tag().split('-');
     let former: Option<u64> = parts.find_map(|part| part.strip_prefix("from")?.parse().ok());
@@ -257,7 +264,7 @@ pub(in crate::product) fn too_old(
 
 impl Package {
     /// Whether the tag of an image says that it has the package.
-    pub(in crate::product) fn is_in(&self, image: &Image) -> bool {
+    pub(in crate::product) fn is_in_image(&self, image: &Image) -> bool {
         self.release(image).is_some()
     }
 
@@ -265,16 +272,18 @@ impl Package {
     fn release<'i>(&self, image: &'i Image) -> Option<&'i str> {
         let is_number = |part: &str| part.parse::<u32>().is_ok();
         let parts = image.tag().split('-');
-        let releases = parts.filter_map(|part| part.strip_prefix(self.mark));
+        let releases = parts.filter_map(|part| part.strip_prefix(self.tag_marker));
         let releases = releases.filter(|rest| rest.is_empty() || rest.split('.').all(is_number));
         releases.max_by_key(|release| release.len())
     }
 
     /// The part of the tag that names the package without an exact release, if members break when their releases differ. TimescaleDB
     /// loads a library named after the release in the database, and its package has only one.
-    pub(in crate::product) fn unpinned(&self, image: &Image) -> Option<String> {
-        let release = self.release(image).filter(|_| self.mark == "timescaledb")?;
-        (release.split('.').count() != 3).then(|| format!("{}{release}", self.mark))
+    pub(in crate::product) fn unpinned_tag_part(&self, image: &Image) -> Option<String> {
+        let release = self
+            .release(image)
+            .filter(|_| self.tag_marker == "timescaledb")?;
+        (release.split('.').count() != 3).then(|| format!("{}{release}", self.tag_marker))
     }
 }
 
@@ -284,7 +293,7 @@ pub(in crate::product) fn packages(image: &Image, major: u64, is_former: bool) -
     let named = PACKAGES.iter().filter_map(|package| {
         let release = package.release(image)?;
         // Each major version of PostgreSQL has its own pgAudit releases.
-        let is_pinned = !(release.is_empty() || is_former && package.mark == "pgaudit");
+        let is_pinned = !(release.is_empty() || is_former && package.tag_marker == "pgaudit");
         // Debian's version goes on with `-1` or `+dfsg-1`. apt takes a pattern that ends in `*` for a plain prefix.
         let version = is_pinned.then(|| format!("={release}[+-]*[0-9]"));
         let version = version.unwrap_or_default();
@@ -324,7 +333,7 @@ mod tests {
     fn both_servers_of_an_image_must_have_an_extension() {
         let too_old = |extension: &str, tag: &str, major: u64| {
             let image: Image = format!("example/patroni:{tag}").parse().unwrap();
-            too_old(extension, &image, major)
+            unmet_min_version(extension, &image, major)
         };
         assert_eq!(too_old("timescaledb", "4.1.6-pg15", 15), Some((15, 16)));
         assert_eq!(too_old("timescaledb", "4.1.6-pg17", 17), None);
@@ -340,17 +349,21 @@ mod tests {
 
     #[test]
     fn each_extension_has_one_source() {
-        let mut all: Vec<&str> = known().collect();
+        let mut all: Vec<&str> = known_extensions().collect();
         let count = all.len();
         all.sort_unstable();
         all.dedup();
         assert_eq!(all.len(), count);
-        assert!(LOADED.iter().all(|loaded| source(loaded).is_some()));
-        let mut later = LATER.iter();
+        assert!(
+            PRELOADED_EXTENSIONS
+                .iter()
+                .all(|loaded| source(loaded).is_some())
+        );
+        let mut later = NEWER_EXTENSIONS.iter();
         assert!(later.all(|(later, _)| source_of_library(later).is_some()));
         assert!(source("pgvector").is_none());
-        assert_eq!(in_package("pgvector"), Some("vector"));
-        assert_eq!(in_package("partman"), Some("pg_partman"));
-        assert_eq!(in_package("pg_cron"), None);
+        assert_eq!(extension_in_package("pgvector"), Some("vector"));
+        assert_eq!(extension_in_package("partman"), Some("pg_partman"));
+        assert_eq!(extension_in_package("pg_cron"), None);
     }
 }

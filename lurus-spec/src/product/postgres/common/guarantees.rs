@@ -2,7 +2,7 @@
 
 use super::{Contents, Server, SqlName};
 use crate::component::{Group, Survival};
-use crate::guarantees::grants::{in_database, in_schema};
+use crate::guarantees::grants::{database_grant, schema_grant};
 use crate::guarantees::{Kind, Writer};
 use crate::localization::Words;
 use crate::plan::Details;
@@ -35,19 +35,19 @@ pub(in crate::product) fn describe(
     // PostgreSQL takes any unambiguous prefix of a Boolean.
     let is_off =
         |name: &str| value(name).starts_with(['f', 'n', '0']) || value(name).starts_with("of");
-    let mut own = details.about(&server.contents.meta.name.value, Kind::Durability);
+    let mut durability = details.fact_writer(&server.contents.meta.name.value, Kind::Durability);
     for name in ["fsync", "full_page_writes", "synchronous_commit"] {
         if !is_off(name) {
-            own.ensures(name);
+            durability.ensures(name);
         }
     }
     if members > 1 {
-        own.ensures(&format!("standbys >= {}", members - 1));
+        durability.ensures(&format!("standbys >= {}", members - 1));
         let waits = !is_off("synchronous_commit") && value("synchronous_commit") != "local";
         if server.synchronous && waits {
-            own.ensures("synchronous replication");
+            durability.ensures("synchronous replication");
             if is_strict {
-                own.ensures("that writes stop without a synchronous standby");
+                durability.ensures("that writes stop without a synchronous standby");
             }
         }
     }
@@ -68,16 +68,16 @@ fn grants(contents: &Contents<'_>, details: &mut Details) {
     let server = &contents.meta.name.value;
     let grant = |role: &mut Writer<'_>, rights: &[&str], database: &SqlName| {
         for right in rights {
-            role.holds(&in_database(right, database, server));
+            role.holds(&database_grant(right, database, server));
         }
     };
     for database in contents.databases.iter().map(|set| &set.value) {
         let owner = format!("{server}/{}", contents.owner(database));
-        let mut role = details.about(owner, Kind::Privilege);
+        let mut role = details.fact_writer(owner, Kind::Privilege);
         grant(&mut role, &["read", "write", "owner"], &database.name);
     }
     for user in contents.users.iter().map(|set| &set.value) {
-        let mut role = details.about(format!("{server}/{}", user.name), Kind::Privilege);
+        let mut role = details.fact_writer(format!("{server}/{}", user.name), Kind::Privilege);
         match user.is_group {
             true => role.ensures("that it cannot log in"),
             false => role.notes("it can log in"),
@@ -90,9 +90,9 @@ fn grants(contents: &Contents<'_>, details: &mut Details) {
         }
         for right in &user.schemas {
             let (schema, database) = (&right.schema, &right.database.value);
-            role.allows(&in_schema("reading", schema, database));
+            role.allows(&schema_grant("reading", schema, database));
             if right.writes {
-                role.allows(&in_schema("writing", schema, database));
+                role.allows(&schema_grant("writing", schema, database));
             }
         }
         let groups = user.member_of.iter().map(|set| set.value.to_string());

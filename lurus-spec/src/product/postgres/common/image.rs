@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use crate::component::pushed_images::content;
+use crate::component::pushed_images::content_hash;
 use crate::component::{Component, Site};
 use crate::literal::{Image, Size};
 use crate::model::{ImagePin, Meta};
@@ -19,20 +19,20 @@ use crate::versions::{is_valkey, updated_postgres};
 
 /// The base of the image of Patroni.
 pub(in crate::product) const POSTGRES: Base = Base {
-    built: "patroni",
+    built_image: "patroni",
     image: "postgres",
     server: "PostgreSQL",
     major: |version| match version.first() {
         Some(major @ 15..=18) => Some(*major),
         Some(_) | None => None,
     },
-    known: "PostgreSQL 15 to 18",
+    supported_versions: "PostgreSQL 15 to 18",
     example: "postgres:16.16-bookworm",
 };
 
 /// The base image of the Citus image with Patroni.
 pub(in crate::product) const CITUS: Base = Base {
-    built: "citus",
+    built_image: "citus",
     image: "citus-base",
     server: "Citus",
     major: |version| match version {
@@ -40,7 +40,7 @@ pub(in crate::product) const CITUS: Base = Base {
         [14, 0..=2, ..] => Some(18),
         [] | [_, ..] => None,
     },
-    known: "Citus 12.1, or 14.0 to 14.2",
+    supported_versions: "Citus 12.1, or 14.0 to 14.2",
     example: "citusdata/citus:14.1.0-pg17",
 };
 
@@ -48,7 +48,7 @@ pub(in crate::product) const CITUS: Base = Base {
 #[derive(Debug)]
 pub(in crate::product) struct Base {
     /// Name in the inventory of the image that is built on this one.
-    pub(in crate::product) built: &'static str,
+    pub(in crate::product) built_image: &'static str,
     /// Name of the base image in the inventory.
     pub(in crate::product) image: &'static str,
     /// The server that the image contains.
@@ -56,7 +56,7 @@ pub(in crate::product) struct Base {
     /// The major version of PostgreSQL in a version of the image; `None` if the configuration does not support it.
     pub(in crate::product) major: fn(&[u64]) -> Option<u64>,
     /// The supported versions, in words.
-    pub(in crate::product) known: &'static str,
+    pub(in crate::product) supported_versions: &'static str,
     /// An image with a supported version.
     pub(in crate::product) example: &'static str,
 }
@@ -71,20 +71,20 @@ const SERVER_DOCKERFILE: &str = concat!(
 );
 
 /// The first major version whose image has no data directory, and declares the parent directory as its volume.
-const NEW_LAYOUT: u64 = 18;
+const NEW_LAYOUT_SINCE: u64 = 18;
 
 impl Base {
     /// The major version of PostgreSQL in a supported image. Citus has variants for older ones, as in `14.1.0-pg17`.
     pub(in crate::product::postgres) fn major_of(&self, image: &Image) -> Option<u64> {
         let newest = (self.major)(&image.version())?;
-        let variant = after(image, TAG_PREFIX).filter(|_| self.image == CITUS.image);
+        let variant = number_after(image, TAG_PREFIX).filter(|_| self.image == CITUS.image);
         Some(variant.unwrap_or(newest))
     }
 
     fn has_new_layout(&self, site: &Site<'_>) -> bool {
         let pin = site.inventory.image(self.image);
         let major = pin.and_then(|pin| self.major_of(&pin.image));
-        major.is_some_and(|major| major >= NEW_LAYOUT)
+        major.is_some_and(|major| major >= NEW_LAYOUT_SINCE)
     }
 }
 
@@ -123,70 +123,80 @@ pub(in crate::product::postgres) struct Program {
 
 /// The text before the major version in the tag of an image, and before the former one.
 pub(in crate::product::postgres) const TAG_PREFIX: &str = "-pg";
-pub(in crate::product::postgres) const FROM: &str = "-from";
+pub(in crate::product::postgres) const PREVIOUS_MAJOR_MARKER: &str = "-from";
 
 /// The number after a text in the tag of an image: 17 after `-pg` in `4.1.6-pg17-from16`. Extensions may begin with the same
 /// text, as `-pgvector` does.
-pub(in crate::product::postgres) fn after(image: &Image, mark: &str) -> Option<u64> {
+pub(in crate::product::postgres) fn number_after(image: &Image, mark: &str) -> Option<u64> {
     let mut texts = image.tag().split(mark).skip(1);
     texts.find_map(|text| text.split(['-', '.']).next()?.parse().ok())
 }
 
 /// The release of Patroni in the image, read from its tag. Empty if the tag has no release; callers then assume an old
 /// one.
-pub(in crate::product) fn installed(meta: &Meta, base: &Base, site: &Site<'_>) -> Vec<u64> {
-    let own = meta.image.as_ref().map(|set| set.value.name());
-    let pin = site.inventory.image(own.unwrap_or(base.built));
+pub(in crate::product) fn patroni_release(meta: &Meta, base: &Base, site: &Site<'_>) -> Vec<u64> {
+    let custom_image_name = meta.image.as_ref().map(|set| set.value.name());
+    let pin = site
+        .inventory
+        .image(custom_image_name.unwrap_or(base.built_image));
     pin.map_or_default(|pin| pin.image.version())
 }
 
 /// The text in the tag of an image before its release of pgBackRest.
-const BACKREST: &str = "-backrest";
+const BACKREST_MARKER: &str = "-backrest";
 
 /// The release of pgBackRest in an image: 2.60.1 for `4.1.6-pg16-backrest2.60.1`. The recipe installs it only if the tag
 /// says so, because a host that has an image with this tag does not build it again.
-pub(in crate::product) fn backrest(image: &Image) -> Option<[u64; 3]> {
-    let (_, release) = image.tag().split_once(BACKREST)?;
+pub(in crate::product) fn backrest_release(image: &Image) -> Option<[u64; 3]> {
+    let (_, release) = image.tag().split_once(BACKREST_MARKER)?;
     let numbers = release.split('-').next()?.split('.');
     let numbers: Option<Vec<u64>> = numbers.map(|number| number.parse().ok()).collect();
     numbers?.try_into().ok()
 }
 
 /// Whether the tag of an image speaks of pgBackRest, even if it names no whole release of it.
-pub(in crate::product) fn names_backrest(image: &Image) -> bool {
-    image.tag().contains(BACKREST)
+pub(in crate::product) fn mentions_backrest(image: &Image) -> bool {
+    image.tag().contains(BACKREST_MARKER)
 }
 
 /// The tag of an image with this release of pgBackRest.
-pub(in crate::product) fn tag_with(image: &Image, release: &str) -> String {
+pub(in crate::product) fn tag_with_backrest(image: &Image, release: &str) -> String {
     let tag = image.tag();
-    let (before, rest) = tag.split_once(BACKREST).unwrap_or((tag, ""));
+    let (before, rest) = tag.split_once(BACKREST_MARKER).unwrap_or((tag, ""));
     // The extensions in the image are named after it.
     let others = rest.split_once('-').map_or("", |(_, others)| others);
     let others = (!others.is_empty()).then(|| format!("-{others}"));
-    format!("{before}{BACKREST}{release}{}", others.unwrap_or_default())
+    format!(
+        "{before}{BACKREST_MARKER}{release}{}",
+        others.unwrap_or_default()
+    )
 }
 
 /// The recipe of an image with Patroni; `None` if its base is not pinned, or its tag has no release of Patroni.
 pub(in crate::product) fn dockerfile(base: &Base, site: &Site<'_>) -> Option<Build> {
-    let version = release(&site.inventory.image(base.built)?.image)?;
+    let version = release(&site.inventory.image(base.built_image)?.image)?;
     let dockerfile = DockerfileValues {
         requirements: python::requirements(site.inventory, &version),
         is_unlocked: python::is_unlocked(site.inventory, &version),
         version: Some(version),
-        ..on(base, site, |pin| &pin.image)?
+        ..base_dockerfile_values(base, site, |pin| &pin.image)?
     };
     Some(Build {
-        dockerfile: rendered(&dockerfile),
+        dockerfile: render_dockerfile(&dockerfile),
     })
 }
 
 /// What an image with a server and with pgBackRest has in any case.
-fn on(base: &Base, site: &Site<'_>, name: fn(&ImagePin) -> &Image) -> Option<DockerfileValues> {
-    let below = site.inventory.image(base.image)?;
-    let built = &site.inventory.image(base.built)?.image;
-    let backrest = backrest(built).map(|release| release.map(|part| part.to_string()).join("."));
-    let major = base.major_of(&below.image);
+fn base_dockerfile_values(
+    base: &Base,
+    site: &Site<'_>,
+    name: fn(&ImagePin) -> &Image,
+) -> Option<DockerfileValues> {
+    let base_image = site.inventory.image(base.image)?;
+    let built = &site.inventory.image(base.built_image)?.image;
+    let backrest =
+        backrest_release(built).map(|release| release.map(|part| part.to_string()).join("."));
+    let major = base.major_of(&base_image.image);
     let packages = major.map(|major| packages(built, major));
     let update = updated_postgres(built).filter(|_| base.image == CITUS.image);
     let update = major.zip(update).map(|(major, release)| {
@@ -199,7 +209,7 @@ fn on(base: &Base, site: &Site<'_>, name: fn(&ImagePin) -> &Image) -> Option<Doc
     let (pinned, packages) = packages.partition(|package: &String| package.contains('='));
     Some(DockerfileValues {
         server: base.server,
-        base: name(below).to_string(),
+        base: name(base_image).to_string(),
         backrest,
         packages,
         pinned,
@@ -210,26 +220,26 @@ fn on(base: &Base, site: &Site<'_>, name: fn(&ImagePin) -> &Image) -> Option<Doc
 
 /// What an image gets beside the server of this major version: extensions, and the former server with its own.
 fn packages(built: &Image, major: u64) -> Vec<String> {
-    let previous = after(built, FROM);
+    let previous = number_after(built, PREVIOUS_MAJOR_MARKER);
     let server = previous.map(|previous| format!("postgresql-{previous}"));
     let majors = previous.into_iter().chain([major]);
     let extensions = majors.flat_map(|of| extensions::packages(built, of, of != major));
     server.into_iter().chain(extensions).collect()
 }
 
-fn rendered(dockerfile: &DockerfileValues) -> String {
+fn render_dockerfile(dockerfile: &DockerfileValues) -> String {
     template::render("Dockerfile", DOCKERFILE, dockerfile)
 }
 
 /// The official image plus the data directory, with its Dockerfile; `None` if the official image has the directory. The tag follows
 /// from the content, so it needs no pin of its own.
-pub(in crate::product::postgres) fn of_server(site: &Site<'_>) -> Option<(Image, Build)> {
+pub(in crate::product::postgres) fn server_image(site: &Site<'_>) -> Option<(Image, Build)> {
     let pin = site.inventory.image(POSTGRES.image)?;
     // Streaming replication also runs releases that `POSTGRES` does not list.
     pin.image
         .version()
         .first()
-        .filter(|major| **major >= NEW_LAYOUT)?;
+        .filter(|major| **major >= NEW_LAYOUT_SINCE)?;
     let on = |base: &Image| {
         let dockerfile = DockerfileValues {
             base: base.to_string(),
@@ -238,7 +248,7 @@ pub(in crate::product::postgres) fn of_server(site: &Site<'_>) -> Option<(Image,
         template::render("Dockerfile", SERVER_DOCKERFILE, &dockerfile)
     };
     let (repository, version) = (pin.image.repository(), version(&pin.image)?);
-    let content = content(&on(&pin.written));
+    let content = content_hash(&on(&pin.written));
     let image = format!("{repository}-streaming:{version}-{content}");
     let dockerfile = on(&pin.image);
     Some((image.parse().ok()?, Build { dockerfile }))
@@ -261,16 +271,16 @@ pub(in crate::product) fn without_anonymous_volume(mut workload: Workload) -> Wo
 /// The image that makes and tries backups, with its recipe: it has the programs of the stores with backups, so that another release of one of them
 /// leaves the members of PostgreSQL alone. Its name follows from that of the members' image, and its tag from its content, so no host
 /// keeps an older one. `None` if what it is built from is not pinned.
-pub(in crate::product) fn of_backups(
+pub(in crate::product) fn backup_image(
     base: &Base,
     site: &Site<'_>,
     ProgramImages(programs): &ProgramImages<'_>,
     has_rclone: bool,
 ) -> Option<(Image, Build)> {
-    let below = &site.inventory.image(base.image)?.image;
+    let base_image = &site.inventory.image(base.image)?.image;
     // A program that could not run is left out. `L1306` reports it if a backup needs it.
     let programs = programs.iter();
-    let programs = programs.filter(|(source, pin)| source.runs_on(&pin.image, below));
+    let programs = programs.filter(|(source, pin)| source.runs_on(&pin.image, base_image));
     let programs: Vec<_> = programs.collect();
     let with = |name: fn(&ImagePin) -> &Image| {
         let programs = programs.iter();
@@ -278,7 +288,7 @@ pub(in crate::product) fn of_backups(
         Some(DockerfileValues {
             programs: programs.collect(),
             has_rclone,
-            ..on(base, site, name)?
+            ..base_dockerfile_values(base, site, name)?
         })
     };
     let versions = programs.iter().filter_map(|(source, pin)| {
@@ -287,12 +297,12 @@ pub(in crate::product) fn of_backups(
     });
     let versions: BTreeSet<String> = versions.collect();
     // A mirror is another way to the same image.
-    let content = content(&rendered(&with(|pin| &pin.written)?));
-    let below = version(below)?;
-    let repository = site.inventory.image(base.built)?.image.repository();
+    let content = content_hash(&render_dockerfile(&with(|pin| &pin.written)?));
+    let base_image = version(base_image)?;
+    let repository = site.inventory.image(base.built_image)?.image.repository();
     let versions = Vec::from_iter(versions).concat();
-    let image = format!("{repository}-backups:{below}{versions}-{content}");
-    let dockerfile = rendered(&with(|pin| &pin.image)?);
+    let image = format!("{repository}-backups:{base_image}{versions}-{content}");
+    let dockerfile = render_dockerfile(&with(|pin| &pin.image)?);
     Some((image.parse().ok()?, Build { dockerfile }))
 }
 
@@ -337,7 +347,7 @@ pub(in crate::product) struct ProgramImages<'a>(Vec<(&'static Source, &'a ImageP
 impl<'a> ProgramImages<'a> {
     /// For each program, the newest image that a store with backups runs, since an older program does not read its copies.
     pub(in crate::product) fn of(site: &Site<'a>) -> Self {
-        let stores = site.described.components.iter();
+        let stores = site.description.components.iter();
         let kept = stores.filter(|store| site.backed_up_by(&store.meta().name.value).is_some());
         let pins = kept.filter_map(|store| product_and_pin(&**store, site));
         let pins: Vec<_> = pins.collect();
@@ -379,7 +389,7 @@ const PROGRAMS: [Source; 3] = [
 ];
 
 /// Debian releases, oldest first.
-pub(super) const DEBIAN: [&str; 4] = ["bullseye", "bookworm", "trixie", "forky"];
+pub(super) const DEBIAN_RELEASES: [&str; 4] = ["bullseye", "bookworm", "trixie", "forky"];
 
 /// Each release of Redis or Valkey has an image for one Debian release only.
 fn debian_of_redis(image: &Image) -> Option<&'static str> {
@@ -400,7 +410,7 @@ impl Source {
     /// Whether the base has the C library that the program was linked against, or a newer one. A tag that names no Debian release may
     /// be bookworm.
     fn runs_on(&self, image: &Image, base: &Image) -> bool {
-        let age = |name: &str| DEBIAN.iter().position(|known| *known == name);
+        let age = |name: &str| DEBIAN_RELEASES.iter().position(|known| *known == name);
         let named = base.tag().split('-').find_map(age);
         (self.debian)(image).and_then(age) <= named.or(age("bookworm"))
     }
@@ -458,7 +468,10 @@ mod tests {
         ] {
             let image = image(tag);
             assert_eq!(
-                (after(&image, TAG_PREFIX), after(&image, FROM)),
+                (
+                    number_after(&image, TAG_PREFIX),
+                    number_after(&image, PREVIOUS_MAJOR_MARKER)
+                ),
                 (own, previous),
                 "{tag}"
             );

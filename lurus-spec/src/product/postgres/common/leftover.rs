@@ -3,7 +3,7 @@
 //! In: their texts, as the settings record them. Out: what to type on the primary.
 
 use crate::component::{Leftover, NamedValue};
-use crate::product::postgres::common::in_sql;
+use crate::product::postgres::common::quote_identifier;
 
 /// For servers with one primary.
 pub(in crate::product) const LEFTOVERS: &[Leftover] = &[
@@ -23,7 +23,7 @@ fn database(removed: &str, _described: &[&str]) -> String {
     let name = NamedValue::parse(removed).name;
     format!(
         "{name} is kept with its data; if you no longer need it, drop it with `psql -d postgres -c 'DROP DATABASE {}'` on the primary",
-        in_sql(name)
+        quote_identifier(name)
     )
 }
 

@@ -2,10 +2,10 @@
 
 use crate::literal::{Name, Size};
 use crate::model::{Meta, Setting};
-use crate::product::postgres::common::{FOR_MONITORING, Sizes};
+use crate::product::postgres::common::{MONITORING_CONNECTIONS, Sizes};
 
 /// Connections that PostgreSQL keeps for superusers (`superuser_reserved_connections`).
-const FOR_SUPERUSERS: u32 = 3;
+const SUPERUSER_CONNECTIONS: u32 = 3;
 
 /// What a member may use, with the places that set it.
 #[derive(Clone)]
@@ -17,7 +17,7 @@ pub(in crate::product) struct Limits {
     /// All connections, not counting replication.
     pub(in crate::product) connections: Setting<u32>,
     /// The connections that are left for clients.
-    pub(in crate::product) free: u32,
+    pub(in crate::product) client_connections: u32,
 }
 
 impl Limits {
@@ -30,12 +30,12 @@ impl Limits {
     ) -> Self {
         let quarter = Size::of_bytes(sizes.memory.bytes() / 4);
         let cache = cache.filter(|_| !sizes.is_reduced);
-        let reserved = FOR_SUPERUSERS + FOR_MONITORING + own;
+        let reserved = SUPERUSER_CONNECTIONS + MONITORING_CONNECTIONS + own;
         Self {
             name: meta.name.value.clone(),
             memory: sizes.memory,
             cache: Setting::new(cache.map_or(quarter, |set| set.value), meta.blame(cache)),
-            free: sizes.connections.value.saturating_sub(reserved),
+            client_connections: sizes.connections.value.saturating_sub(reserved),
             connections: sizes.connections.clone(),
         }
     }

@@ -9,11 +9,11 @@ literal! {
     pub struct Locale(check_locale);
 }
 
-const OF_LIBC: [&str; 3] = ["C", "C.UTF-8", "en_US.UTF-8"];
+const LIBC_LOCALES: [&str; 3] = ["C", "C.UTF-8", "en_US.UTF-8"];
 
 impl Locale {
     pub(super) fn is_icu(&self) -> bool {
-        !OF_LIBC.contains(&self.as_str())
+        !LIBC_LOCALES.contains(&self.as_str())
     }
 }
 
@@ -28,12 +28,12 @@ fn is_language_tag(text: &str) -> bool {
 }
 
 fn check_locale(text: &str) -> Result<(), LiteralError> {
-    if OF_LIBC.contains(&text) || is_language_tag(text) {
+    if LIBC_LOCALES.contains(&text) || is_language_tag(text) {
         return Ok(());
     }
-    let meant = text.split('.').next().unwrap_or_default().replace('_', "-");
-    let tag = if is_language_tag(&meant) {
-        &meant
+    let suggestion = text.split('.').next().unwrap_or_default().replace('_', "-");
+    let tag = if is_language_tag(&suggestion) {
+        &suggestion
     } else {
         "de-DE"
     };

@@ -43,30 +43,32 @@ use crate::model::{
 };
 use crate::report::Origin;
 
-pub(in crate::product) use changed_defaults::{STRICT, SYNCHRONOUS, changed_defaults};
+pub(in crate::product) use changed_defaults::{
+    PATRONI_STRICT_MODE, STREAMING_SYNCHRONOUS, changed_defaults,
+};
 pub(in crate::product) use console::console;
 pub use database::{Encoding, ExtensionName, PublicationName, SqlDatabase};
 pub(in crate::product) use limits::Limits;
 pub use locale::Locale;
-pub(in crate::product) use name::as_part;
-pub(in crate::product) use name::in_sql;
+pub(in crate::product) use name::as_name_part;
+pub(in crate::product) use name::quote_identifier;
 pub use name::{SchemaName, SqlName};
 pub(in crate::product) use options::with_servers;
-pub(in crate::product) use server::numbered;
-pub(in crate::product) use server::variables_of;
-pub(in crate::product) use server::{Contents, ExternalGuarantees, FOR_MONITORING, Server};
+pub(in crate::product) use server::make_unique;
+pub(in crate::product) use server::password_variables;
+pub(in crate::product) use server::{Contents, ExternalGuarantees, MONITORING_CONNECTIONS, Server};
 pub use settings::{ParameterName, ParameterValue, ServerParameter};
 pub(in crate::product) use sizes::{SizeOptions, Sizes};
 pub(in crate::product) use source::Source;
 pub use source::{SourceCa, SourceUrl};
-pub(in crate::product) use user::refused;
+pub(in crate::product) use user::rejected_inputs;
 pub use user::{Day, SqlUser};
 
 /// The versions to which the server may be upgraded.
 pub(in crate::product) const UPGRADE: Upgrade = Upgrade {
     image: "postgres",
-    mark: "",
-    step: VersionStep::SameMajor,
+    version_prefix: "",
+    max_step: VersionStep::SameMajor,
     instead: "PostgreSQL does not start on data of another major version: describe a second component with the new version, then \
               dump and restore the data; or run `pg_upgrade` on a stopped primary and recreate its replicas",
 };
@@ -261,12 +263,12 @@ impl SqlEndpoint {
 
     /// The role to log in as.
     pub fn user_name(&self) -> Value {
-        Value::new([self.user_part()]).refusing(self.refused.clone())
+        Value::new([self.user_part()]).with_refusals(self.refused.clone())
     }
 
     /// The password of that role.
     pub fn password(&self) -> Value {
-        Value::new([self.password_part()]).refusing(self.refused.clone())
+        Value::new([self.password_part()]).with_refusals(self.refused.clone())
     }
 
     /// The name under which this endpoint has a database. The compiler checks that the database is described.
@@ -330,13 +332,13 @@ impl SqlEndpoint {
         let origin = Origin::caller();
         let mut refused = self.refused.clone();
         let database = accept(&mut refused, option, database, origin.clone());
-        let database = database.map(|name| Part::Inside {
+        let database = database.map(|name| Part::ResourceName {
             endpoint: self.endpoint.clone(),
             name: name.to_string(),
             origin,
         });
         let suffix = (!self.suffix.is_empty()).then(|| Part::Text(self.suffix.to_owned()));
-        Value::new(database.into_iter().chain(suffix)).refusing(refused)
+        Value::new(database.into_iter().chain(suffix)).with_refusals(refused)
     }
 
     /// `address/name?sslmode=…`

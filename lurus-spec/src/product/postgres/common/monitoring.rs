@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::component::monitoring::{
-    self, Alert, EXPORTED, Metrics, Panel, RuleGroup, Severity, Unit, exporter_resources,
+    self, Alert, METRICS_PORT_NAME, Metrics, Panel, RuleGroup, Severity, Unit, exporter_resources,
 };
 use crate::component::{Group, Lowering, Site, Transport};
 use crate::literal::{Duration, Name, Port};
@@ -16,7 +16,7 @@ use crate::product::postgres::common::tls;
 use crate::yaml::{Node, map, seq};
 
 /// Name of the exporter's image in the inventory.
-const EXPORTER: &str = "postgres-exporter";
+const EXPORTER_IMAGE: &str = "postgres-exporter";
 
 /// The group of exporters on the hosts of the servers; `None` if no metrics are collected.
 pub(in crate::product) fn exporters(
@@ -28,7 +28,7 @@ pub(in crate::product) fn exporters(
 ) -> Option<Group> {
     let hosts = hosts.iter().copied();
     site.monitored
-        .then(|| monitoring::exporters(meta, site, group, EXPORTER, hosts, port))
+        .then(|| monitoring::place_exporters(meta, site, group, EXPORTER_IMAGE, hosts, port))
 }
 
 pub(in crate::product) fn metrics(servers: &Name, exporter: &Name) -> Metrics {
@@ -37,7 +37,7 @@ pub(in crate::product) fn metrics(servers: &Name, exporter: &Name) -> Metrics {
         ..Metrics::new(
             exporter,
             exporter,
-            EXPORTED,
+            METRICS_PORT_NAME,
             "postgres_exporter 0.20.1",
             include_str!("metrics.tsv"),
         )
@@ -51,7 +51,7 @@ pub(in crate::product) fn exporter(
     group: &Name,
     lowering: &Lowering<'_>,
 ) -> Option<Workload> {
-    let port = Symbol::OwnPort(EXPORTED.into());
+    let port = Symbol::OwnPort(METRICS_PORT_NAME.into());
     let server = Symbol::Beside(servers.clone(), SQL.into());
     let transport = Transport::of(lowering.site.encryption(&meta.name.value));
     let tls = tls::parameters(&transport, '&');
@@ -59,7 +59,7 @@ pub(in crate::product) fn exporter(
         // Every release of the exporter takes these; 0.22 drops `DATA_SOURCE_URI` and `PG_EXPORTER_*`.
         command: vec![
             format!("--web.listen-address={}:{port}", Symbol::OwnBind).into(),
-            format!("--extend.query-path={QUERIES}/queries.yml").into(),
+            format!("--extend.query-path={QUERIES_PATH}/queries.yml").into(),
         ],
         env: BTreeMap::from([
             (
@@ -72,15 +72,15 @@ pub(in crate::product) fn exporter(
             ),
         ]),
         config: vec![ConfigDir {
-            mount: checked(QUERIES),
+            mount: checked(QUERIES_PATH),
             files: vec![ConfigFile::new(
                 "queries.yml",
                 Body::yaml(queries()),
                 Cost::Restart,
             )],
         }],
-        health: Some(Health::http(EXPORTED, "/", Duration::secs(10))),
-        unprivileged: Some((65_534, 65_534)),
+        health: Some(Health::http(METRICS_PORT_NAME, "/", Duration::secs(10))),
+        unprivileged_user: Some((65_534, 65_534)),
         ..lowering.workload(
             meta,
             group,
@@ -91,7 +91,7 @@ pub(in crate::product) fn exporter(
 }
 
 /// Where the exporter finds its queries.
-const QUERIES: &str = "/etc/postgres-exporter";
+const QUERIES_PATH: &str = "/etc/postgres-exporter";
 
 /// What the exporter does not ask by itself. Each member reads its differences from the files of the loop beside it.
 fn queries() -> Node {
@@ -147,14 +147,19 @@ fn queries() -> Node {
 }
 
 /// A panel with lines over time, from one expression with its legend.
-pub(in crate::product) fn line(title: &str, unit: Unit, expression: &str, legend: &str) -> Panel {
+pub(in crate::product) fn time_series_panel(
+    title: &str,
+    unit: Unit,
+    expression: &str,
+    legend: &str,
+) -> Panel {
     Panel::lines(title, unit, &[(expression, legend)])
 }
 
-const ONE: &[(&str, &str)] = &[("job", "$name"), ("instance", "a")];
+const SERVER_LABELS: &[(&str, &str)] = &[("job", "$name"), ("instance", "a")];
 
 /// Not a rate: the page stays corrupt when nobody reads it again.
-fn corrupt() -> Alert {
+fn corruption_alert() -> Alert {
     let failures = "pg_checksum_failures{$job,instance=\"a\",server=\"x\"}";
     let expression = "sum by (job, instance) (pg_checksum_failures{$job}) > 0";
     Alert::new("PostgresCorrupt", Severity::Critical, Duration::minutes(1), expression)
@@ -162,12 +167,12 @@ fn corrupt() -> Alert {
             "PostgreSQL {{ $labels.instance }} has corrupt pages",
             "Queries that read them fail, and its disk may be failing. Follow \"A member has corrupt pages\" in the runbook.",
         )
-        .fires(&[(failures, "1x60")], ONE)
+        .fires(&[(failures, "1x60")], SERVER_LABELS)
         .silent(&[(failures, "0x60")])
 }
 
 /// Autovacuum freezes at 200 or 400 million, and large installations raise that up to a billion. Replicas have the primary's ages.
-fn wraparound() -> Alert {
+fn wraparound_alert() -> Alert {
     let age =
         "pg_wraparound_age{$job,instance=\"a\",server=\"x\",datname=\"d\",counter=\"multixact\"}";
     let expression = "max by (job, datname, counter) (pg_wraparound_age{$job}) > 1200000000";
@@ -180,7 +185,7 @@ fn wraparound() -> Alert {
         .silent(&[(age, "1000000000x60")])
 }
 
-fn lock_wait() -> Alert {
+fn lock_wait_alert() -> Alert {
     let wait = "pg_lock_wait_seconds{$job,instance=\"a\",server=\"x\",datname=\"d\"}";
     let expression = "max by (job, instance, datname) (pg_lock_wait_seconds{$job}) > 30";
     Alert::new("PostgresLockWait", Severity::Warning, Duration::minutes(1), expression)
@@ -188,7 +193,7 @@ fn lock_wait() -> Alert {
             "queries in database {{ $labels.datname }} have been waiting for locks for over a minute",
             "Requests that need the same table or rows hang, and use up connections. `cargo xtask queries` names the blocking session.",
         )
-        .fires(&[(wait, "90x60")], &[ONE, &[("datname", "d")]].concat())
+        .fires(&[(wait, "90x60")], &[SERVER_LABELS, &[("datname", "d")]].concat())
         .silent(&[(wait, "3x60")])
 }
 
@@ -206,14 +211,14 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
     };
     let kept = one("pg_replication_slots_pg_wal_lsn_diff", ",slot_name=\"s\"");
     let limit = one("pg_settings_max_slot_wal_keep_size_bytes", ",server=\"x\"");
-    let slot = [ONE, &[("slot_name", "s")]].concat();
+    let slot = [SERVER_LABELS, &[("slot_name", "s")]].concat();
     let read_only = one("pg_settings_default_transaction_read_only", ",server=\"x\"");
     let differs = "described_differences{$job,instance=\"a\",server=\"x\",what=\"w\"}";
-    let database = [ONE, &[("datname", "d")]].concat();
+    let database = [SERVER_LABELS, &[("datname", "d")]].concat();
     RuleGroup::of(job).procedures(&[("PostgresExporterDown", "exporter-down"), ("PostgresConnectionsHigh", "no-connections"), ("PostgresDeadlocks", "deadlocks"), ("PostgresLongTransaction", "long-transaction"), ("PostgresConfigDrift", "drift"), ("PostgresDown", "no-connections"), ("PostgresSlotRetainsWal", "slot"), ("PostgresReplicationLag", "replica-lags"), ("PostgresDiskFull", "disk-full"), ("PostgresCorrupt", "corrupt"), ("PostgresWraparound", "wraparound"), ("PostgresLockWait", "lock-waits")])
-        .alert(corrupt())
-        .alert(wraparound())
-        .alert(lock_wait())
+        .alert(corruption_alert())
+        .alert(wraparound_alert())
+        .alert(lock_wait_alert())
         .record(
             "job:pg_stat_activity_count:sum",
             "sum by (job) (pg_stat_activity_count{$job})",
@@ -236,7 +241,7 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
                     "It is down, all of its connections are in use, or it is a replica that is being rebuilt. While the primary is \
                      down, all writes fail. Check its log.",
                 )
-                .fires(&[(&up, "0x60")], ONE)
+                .fires(&[(&up, "0x60")], SERVER_LABELS)
                 .silent(&[(&up, "1x60")]),
         )
         .alert(
@@ -250,7 +255,7 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
                 "replica {{ $labels.instance }} is more than 30 s behind",
                 "Reads from it are stale, and it is a poor failover candidate. Check its disk, and look for long queries on it.",
             )
-            .fires(&[(&lag, "60x60"), (&replica, "1x60")], ONE)
+            .fires(&[(&lag, "60x60"), (&replica, "1x60")], SERVER_LABELS)
             .silent(&[(&lag, "60x60"), (&replica, "0x60")]),
         )
         .alert(
@@ -265,7 +270,7 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
                 "At the limit, new connections are refused. Look for idle transactions and pools that are too large before raising \
                  `.max_connections(…)`.",
             )
-            .fires(&[(&used, "190x60"), (&max, "200x60")], ONE)
+            .fires(&[(&used, "190x60"), (&max, "200x60")], SERVER_LABELS)
             .silent(&[(&used, "20x60"), (&max, "200x60")]),
         )
         .alert(
@@ -325,7 +330,7 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
                 "PostgreSQL {{ $labels.instance }} refuses writes, because its disk is nearly full",
                 "Patroni switches over if a replica has space. Free space on this member before the others fill up too: follow \"The disk of a member is full\" in the runbook.",
             )
-            .fires(&[(&read_only, "1x60")], ONE)
+            .fires(&[(&read_only, "1x60")], SERVER_LABELS)
             .silent(&[(&read_only, "0x60")]),
         )
         .alert(
@@ -340,7 +345,7 @@ pub(in crate::product) fn rules(job: &Name) -> RuleGroup {
                 "Somebody changed it by hand, or the description no longer has it. No role or database is dropped automatically: `cargo xtask status` shows the \
                  command that fixes the drift. Or update the description to match.",
             )
-            .fires(&[(differs, "1x60")], &[ONE, &[("what", "w")]].concat())
+            .fires(&[(differs, "1x60")], &[SERVER_LABELS, &[("what", "w")]].concat())
             .silent(&[(differs, "0x60")]),
         )
 }
@@ -352,19 +357,19 @@ pub(in crate::product) fn panels() -> [Panel; 4] {
             Unit::UpDown,
             &[("pg_up{$job}", "{{instance}}")],
         ),
-        line(
+        time_series_panel(
             "Connections",
             Unit::Number,
             "sum by (instance, state) (pg_stat_activity_count{$job})",
             "{{instance}} {{state}}",
         ),
-        line(
+        time_series_panel(
             "Transactions",
             Unit::PerSecond,
             "sum by (instance) (rate(pg_stat_database_xact_commit{$job}[5m]))",
             "{{instance}}",
         ),
-        line(
+        time_series_panel(
             "Database size",
             Unit::Bytes,
             "max by (datname) (pg_database_size_bytes{$job})",

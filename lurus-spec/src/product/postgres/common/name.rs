@@ -50,7 +50,7 @@ const RESERVED_NAMES: [&str; 16] = [
 ];
 
 /// Words that SQL reads as something else than a name (PostgreSQL 18, SQL key words: reserved).
-const RESERVED: &str = " all analyse analyze and any array as asc asymmetric authorization binary both case cast check collate collation \
+const RESERVED_WORDS: &str = " all analyse analyze and any array as asc asymmetric authorization binary both case cast check collate collation \
     column concurrently constraint create cross current_catalog current_date current_role current_schema current_time current_timestamp \
     current_user default deferrable desc distinct do else end except false fetch for foreign freeze from full grant group having ilike in \
     initially inner intersect into is isnull join lateral leading left like limit localtime localtimestamp natural not notnull null offset \
@@ -58,18 +58,18 @@ const RESERVED: &str = " all analyse analyze and any array as asc asymmetric aut
     table tablesample then to trailing true union unique user using variadic verbose when where window with ";
 
 /// A name as a statement needs it: in quotes, unless it means the same without them.
-pub(in crate::product) fn in_sql(name: &str) -> Cow<'_, str> {
+pub(in crate::product) fn quote_identifier(name: &str) -> Cow<'_, str> {
     let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_';
     let is_word = name.bytes().all(is_plain) && !name.starts_with(|c: char| c.is_ascii_digit());
-    match is_word && !RESERVED.contains(&format!(" {name} ")) {
+    match is_word && !RESERVED_WORDS.contains(&format!(" {name} ")) {
         true => name.into(),
         false => format!("\"{name}\"").into(),
     }
 }
 
-/// A name as a part of that of a secret or a variable: with `between` in place of everything but letters and digits.
-pub(in crate::product) fn as_part(name: &str, between: char) -> String {
-    name.replace(|c: char| !c.is_ascii_alphanumeric(), &between.to_string())
+/// A name as a part of that of a secret or a variable: with `separator` in place of everything but letters and digits.
+pub(in crate::product) fn as_name_part(name: &str, separator: char) -> String {
+    name.replace(|c: char| !c.is_ascii_alphanumeric(), &separator.to_string())
 }
 
 /// Why a text is not a name; `None` if it is one.
@@ -109,13 +109,13 @@ fn check_sql_name(text: &str) -> Result<(), LiteralError> {
         return refuse(why);
     }
     if text.starts_with("pg_") {
-        let instead = match text {
+        let suggestion = match text {
             "pg_read_all_data" => "write `.reads(…)` for each database that the user may read",
             "pg_write_all_data" => "write `.writes(…)` for each database that the user may change",
             _ => "write a name such as `lurus_billing`",
         };
         return refuse(format!(
-            "names that begin with `pg_` belong to the server; {instead}"
+            "names that begin with `pg_` belong to the server; {suggestion}"
         ));
     }
     if RESERVED_NAMES.contains(&text.to_ascii_lowercase().as_str()) {

@@ -82,7 +82,7 @@ macro_rules! with_servers {
                 name: impl Into<Input<ParameterName>>,
                 value: impl ToString,
             ) -> Self {
-                settings::add(&mut self.meta, &mut self.parameters, name.into(), &value);
+                settings::add_parameter(&mut self.meta, &mut self.parameters, name.into(), &value);
                 self
             }
 

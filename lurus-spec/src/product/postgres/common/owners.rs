@@ -5,7 +5,7 @@
 //! do its scheduled jobs, so a rollout stops first. A former owner that is a member of the new one loses nothing.
 
 use crate::localization::Words;
-use crate::plan::cost::ONLY_REMOVED;
+use crate::plan::cost::REMOVAL_SUFFIX;
 use crate::plan::{Cost, KeyCost};
 use crate::product::postgres::common::{Contents, SqlDatabase};
 use crate::yaml::{Node, map};
@@ -16,10 +16,10 @@ pub(super) const FILE: &str = "contents.json";
 /// Where the keys are in the file. Each is `database.orders.app`, so that a new database adds a key, another owner changes the part below
 /// `database.orders`, and a database that is no longer described takes away one for which only `database` has a cost. That word is in
 /// the key itself. COMPAT(0.1.0): a file without any of them has not lost a database.
-pub(super) const OWNERS: &str = "owners";
+pub(super) const OWNERS_KEY: &str = "owners";
 
 /// Each database with its owner.
-fn owned(contents: &Contents<'_>) -> Vec<[String; 2]> {
+fn database_owners(contents: &Contents<'_>) -> Vec<[String; 2]> {
     let databases = contents.databases.iter().map(|set| &set.value);
     let owned = databases.map(|database| {
         let owner = contents.owner(database);
@@ -29,7 +29,7 @@ fn owned(contents: &Contents<'_>) -> Vec<[String; 2]> {
 }
 
 /// The roles that have the privileges of a database's owner. What one of them owns there goes to the owner when it loses them.
-pub(super) fn members(contents: &Contents<'_>, database: &SqlDatabase) -> Vec<String> {
+pub(super) fn owner_role_members(contents: &Contents<'_>, database: &SqlDatabase) -> Vec<String> {
     let owner = contents.owner(database);
     let users = contents.users.iter().map(|set| &set.value.name);
     let members = users.filter(|user| *user != owner && contents.groups_of(user).contains(owner));
@@ -37,19 +37,23 @@ pub(super) fn members(contents: &Contents<'_>, database: &SqlDatabase) -> Vec<St
 }
 
 /// A name in a key, where a dot would begin another part.
-fn part(name: &str) -> String {
+fn key_segment(name: &str) -> String {
     name.replace('.', "%2E")
 }
 
 /// The keys, for the file; `None` if other servers decide what is here.
 pub(super) fn keys(contents: &Contents<'_>, databases: Databases) -> Option<Node> {
-    let owned = owned(contents).into_iter();
+    let owned = database_owners(contents).into_iter();
     let keys = owned.map(|[database, owner]| {
-        let key = format!("database.{}.{}", part(&database), part(&owner));
+        let key = format!(
+            "database.{}.{}",
+            key_segment(&database),
+            key_segment(&owner)
+        );
         (key, true)
     });
     match databases {
-        Databases::CreatedByMember | Databases::Finished => Some(map(keys)),
+        Databases::CreatedByMember | Databases::CreatedExternally => Some(map(keys)),
         Databases::Received => None,
     }
 }
@@ -58,7 +62,7 @@ pub(super) fn keys(contents: &Contents<'_>, databases: Databases) -> Option<Node
 pub(in crate::product) fn key_costs(contents: &Contents<'_>, databases: Databases) -> Vec<KeyCost> {
     let key = |key: String, cost| KeyCost {
         file: FILE,
-        key: format!("{OWNERS}.database{key}"),
+        key: format!("{OWNERS_KEY}.database{key}"),
         cost,
     };
     let (rename, chinese) = match databases {
@@ -66,13 +70,13 @@ pub(in crate::product) fn key_costs(contents: &Contents<'_>, databases: Database
             "to keep its data under the new name, stop its applications, run `psql -d postgres -c 'ALTER DATABASE OLD RENAME TO NEW'` on the primary, and deploy the new files immediately",
             "如需以新名称保留数据：先停止应用程序，在主库上执行 `psql -d postgres -c 'ALTER DATABASE OLD RENAME TO NEW'`，并立即部署新文件",
         ),
-        Databases::Finished => (
+        Databases::CreatedExternally => (
             "to keep its data, keep the name, or dump the data and restore it into the new database",
             "如需保留数据：保留原名称，或导出数据并恢复到新数据库",
         ),
         Databases::Received => return Vec::new(),
     };
-    let left = Cost::DataDanger(Words::new(
+    let leftover_cost = Cost::DataDanger(Words::new(
         format!(
             "a database that is no longer described stays as it is, but applications cannot log in to it, and one with a new name starts empty; {rename}"
         ),
@@ -80,10 +84,10 @@ pub(in crate::product) fn key_costs(contents: &Contents<'_>, databases: Database
     ));
     // A database that only goes keeps its data. Another in its place suggests a new name.
     let mut costs = vec![
-        key(String::new(), left),
-        key(ONLY_REMOVED.to_owned(), Cost::Nothing),
+        key(String::new(), leftover_cost),
+        key(REMOVAL_SUFFIX.to_owned(), Cost::Nothing),
     ];
-    for [database, owner] in owned(contents) {
+    for [database, owner] in database_owners(contents) {
         let tables = Cost::Procedure(Words::new(
             format!(
                 "{owner} gets the tables, and whatever still logs in as the former owner gets `permission denied`: stop that first; or avoid the downtime, and describe the former owner with `.member_of(\"{owner}\")` until nothing uses it"
@@ -92,14 +96,17 @@ pub(in crate::product) fn key_costs(contents: &Contents<'_>, databases: Database
                 "表将归 {owner} 所有，仍以原所有者登录的程序会得到 `permission denied`：请先停止这些程序；如需避免停机，请为原所有者添加 `.member_of(\"{owner}\")`，直到不再有程序使用它"
             ),
         ));
-        let [database, with_owner] = [part(&database), part(&owner)];
+        let [database, with_owner] = [key_segment(&database), key_segment(&owner)];
         costs.push(key(format!(".{database}"), tables));
         costs.push(key(format!(".{database}.{with_owner}"), Cost::Nothing));
     }
     for database in contents.databases.iter().map(|set| &set.value) {
-        let name = part(database.name.as_str());
-        for member in members(contents, database) {
-            costs.push(key(format!(".{name}.{}", part(&member)), Cost::Nothing));
+        let name = key_segment(database.name.as_str());
+        for member in owner_role_members(contents, database) {
+            costs.push(key(
+                format!(".{name}.{}", key_segment(&member)),
+                Cost::Nothing,
+            ));
         }
     }
     costs
@@ -111,7 +118,7 @@ pub(in crate::product) enum Databases {
     /// The scripts do both.
     CreatedByMember,
     /// Something else creates them, and lets a pooler look up passwords there. The scripts do the rest.
-    Finished,
+    CreatedExternally,
     /// As before, and other servers send everything that is in them, except the privileges on new schemas.
     Received,
 }

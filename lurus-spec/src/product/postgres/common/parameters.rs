@@ -12,12 +12,12 @@ use crate::literal::{Duration, Size};
 use crate::plan::{similar_time_zone, time_zones};
 use crate::report::nearest;
 
-pub(in crate::product) use risks::{Applicability, risk};
+pub(in crate::product) use risks::{Applicability, find_risk};
 
 /// Sorted by name. A parameter has several rows if the major versions differ in it.
 static PARAMETERS: LazyLock<Vec<Parameter>> = LazyLock::new(|| {
     let rows = include_str!("parameters.tsv").lines();
-    rows.filter_map(Parameter::read).collect()
+    rows.filter_map(Parameter::parse_row).collect()
 });
 
 /// Names of time zones that the server knows beside those of schedules, from `pg_timezone_names`.
@@ -39,7 +39,7 @@ const COMMON_MIXUPS: [(&str, &str); 8] = [
 /// A unit as the server spells it, its size in the smallest unit, and other spellings, which the server refuses.
 type Unit = (&'static str, f64, &'static [&'static str]);
 
-const MEMORY: &[Unit] = &[
+const MEMORY_UNITS: &[Unit] = &[
     ("TB", 1_099_511_627_776.0, &["t", "tib"]),
     ("GB", 1_073_741_824.0, &["g", "gib"]),
     ("MB", 1_048_576.0, &["m", "mib"]),
@@ -47,7 +47,7 @@ const MEMORY: &[Unit] = &[
     ("B", 1.0, &["byte", "bytes"]),
 ];
 
-const TIME: &[Unit] = &[
+const TIME_UNITS: &[Unit] = &[
     ("d", 86_400_000_000.0, &["day", "days"]),
     ("h", 3_600_000_000.0, &["hour", "hours"]),
     ("min", 60_000_000.0, &["m", "minute", "minutes"]),
@@ -75,19 +75,19 @@ pub(in crate::product) fn find_any(name: &str) -> Option<&'static Parameter> {
 }
 
 /// The names of those that some version reads only when it starts. A name may repeat.
-pub(in crate::product) fn read_at_start() -> impl Iterator<Item = &'static str> {
-    let at_start = PARAMETERS.iter().filter(|known| known.cost_is_restart());
+pub(in crate::product) fn restart_parameter_names() -> impl Iterator<Item = &'static str> {
+    let at_start = PARAMETERS.iter().filter(|known| known.needs_restart());
     at_start.map(|known| known.name)
 }
 
 /// The parameter that an unknown name may have meant.
-pub(in crate::product) fn similar(name: &str, major: u64) -> Option<&'static str> {
+pub(in crate::product) fn suggest_parameter(name: &str, major: u64) -> Option<&'static str> {
     let pairs = COMMON_MIXUPS
         .into_iter()
         .flat_map(|(a, b)| [(a, b), (b, a)]);
     let mut pairs = pairs.filter(|(typed, _)| typed.eq_ignore_ascii_case(name));
-    if let Some(meant) = pairs.find_map(|(_, meant)| find(meant, major)) {
-        return Some(meant.name);
+    if let Some(suggestion) = pairs.find_map(|(_, suggestion)| find(suggestion, major)) {
+        return Some(suggestion.name);
     }
     let settable = all(major).filter(|known| known.context != Context::Internal);
     nearest(name, settable.map(|known| known.name))
@@ -109,9 +109,9 @@ pub(in crate::product) struct Parameter {
     /// What 1 means when it has no unit, as in `8kB`. Empty if the server takes no unit.
     pub(in crate::product) unit: &'static str,
     /// The smallest number, in `unit`.
-    pub(in crate::product) smallest: f64,
+    pub(in crate::product) min: f64,
     /// The largest number, in `unit`.
-    pub(in crate::product) largest: f64,
+    pub(in crate::product) max: f64,
 }
 
 /// What a parameter takes.
@@ -152,20 +152,20 @@ pub(in crate::product) enum Context {
 
 impl Parameter {
     /// A row of the file. `None` for its first line.
-    fn read(row: &'static str) -> Option<Self> {
+    fn parse_row(row: &'static str) -> Option<Self> {
         let mut cells = row.split('\t');
         let name = cells.next()?;
         let majors = cells.next()?;
         let (first, last) = majors.split_once('-').unwrap_or((majors, majors));
-        let context = Context::read(cells.next()?)?;
+        let context = Context::parse(cells.next()?)?;
         let mut parameter = Self {
             name,
             majors: first.parse().ok()?..=last.parse().ok()?,
             context,
             kind: Kind::String,
             unit: "",
-            smallest: 0.0,
-            largest: 0.0,
+            min: 0.0,
+            max: 0.0,
         };
         parameter.kind = match cells.next()? {
             "string" => Kind::String,
@@ -175,8 +175,8 @@ impl Parameter {
             "list" => Kind::List(cells.collect()),
             number => {
                 parameter.unit = cells.next()?;
-                parameter.smallest = cells.next()?.parse().ok()?;
-                parameter.largest = cells.next()?.parse().ok()?;
+                parameter.min = cells.next()?.parse().ok()?;
+                parameter.max = cells.next()?.parse().ok()?;
                 match number {
                     "integer" => Kind::Integer,
                     "real" => Kind::Real,
@@ -188,7 +188,7 @@ impl Parameter {
     }
 
     /// Whether a new value needs a restart of the server. Otherwise a reload is enough.
-    pub(in crate::product) fn cost_is_restart(&self) -> bool {
+    pub(in crate::product) fn needs_restart(&self) -> bool {
         self.context == Context::Postmaster
     }
 
@@ -213,14 +213,14 @@ impl Parameter {
         }
         match &self.kind {
             Kind::String => Ok(()),
-            Kind::Bool => one_of(&["on", "off"], value),
-            Kind::Enum(words) => one_of(words, value),
+            Kind::Bool => is_one_of(&["on", "off"], value),
+            Kind::Enum(words) => is_one_of(words, value),
             Kind::List(_) if value.is_empty() => Ok(()),
             Kind::List(words) => {
                 let mut typed = value.split(',').map(str::trim_ascii);
-                typed.try_for_each(|word| one_of(words, word))
+                typed.try_for_each(|word| is_one_of(words, word))
             }
-            Kind::Zone => time_zone(value),
+            Kind::Zone => is_known_time_zone(value),
             Kind::Integer => self.check_number(value, f64::round_ties_even),
             Kind::Real => self.check_number(value, |number| number),
         }
@@ -242,30 +242,30 @@ impl Parameter {
 
     /// The number that a value means: in bytes, in microseconds, or as it is where the server takes no unit.
     fn amount(&self, value: &str) -> Option<f64> {
-        let (number, unit) = number(value)?;
+        let (number, unit) = split_number(value)?;
         let mut units = self.units().iter();
         let step = match units.find(|(name, ..)| *name == unit) {
             Some((_, size, _)) => *size,
-            None if unit.is_empty() => self.step(),
+            None if unit.is_empty() => self.unit_size(),
             None => return None,
         };
         Some(number * step)
     }
 
     fn check_number(&self, value: &str, rounded: fn(f64) -> f64) -> Result<(), String> {
-        let Some((number, unit)) = number(value) else {
-            return Err(self.no_number(value, ""));
+        let Some((number, unit)) = split_number(value) else {
+            return Err(self.invalid_number_help(value, ""));
         };
         let known = self.units().iter().find(|(name, ..)| *name == unit);
         let number = match known {
-            Some((_, size, _)) => rounded(number * size / self.step()),
+            Some((_, size, _)) => rounded(number * size / self.unit_size()),
             None if unit.is_empty() => rounded(number),
-            None => return Err(self.no_number(value, unit)),
+            None => return Err(self.invalid_number_help(value, unit)),
         };
-        let (why, bound) = if number < self.smallest {
-            ("too small: write at least", self.smallest)
-        } else if number > self.largest {
-            ("too large: write at most", self.largest)
+        let (why, bound) = if number < self.min {
+            ("too small: write at least", self.min)
+        } else if number > self.max {
+            ("too large: write at most", self.max)
         } else {
             return Ok(());
         };
@@ -277,20 +277,20 @@ impl Parameter {
     }
 
     /// What to write instead of a value that is not a number, or whose unit is unknown.
-    fn no_number(&self, value: &str, unit: &str) -> String {
+    fn invalid_number_help(&self, value: &str, unit: &str) -> String {
         let units = self.units();
         if units.is_empty() {
             if matches!(self.kind, Kind::Real) && value.contains(',') {
-                let mended = value.replace(',', ".");
-                return format!("`{value}` is not a number: write `{mended}`");
+                let corrected = value.replace(',', ".");
+                return format!("`{value}` is not a number: write `{corrected}`");
             }
             return format!("`{value}` is not a plain number: write digits alone, as in `10`");
         }
-        let meant = units.iter().find(|(name, _, others)| {
+        let suggestion = units.iter().find(|(name, _, others)| {
             let mut spellings = others.iter().chain([name]);
             spellings.any(|known| known.eq_ignore_ascii_case(unit))
         });
-        if let Some((name, ..)) = meant {
+        if let Some((name, ..)) = suggestion {
             let digits = value.trim_ascii().trim_end_matches(unit).trim_ascii();
             return format!("the server has no unit `{unit}`: write `{digits}{name}`");
         }
@@ -303,13 +303,13 @@ impl Parameter {
     fn units(&self) -> &'static [Unit] {
         match self.unit {
             "" => &[],
-            unit if unit.ends_with('B') => MEMORY,
-            _ => TIME,
+            unit if unit.ends_with('B') => MEMORY_UNITS,
+            _ => TIME_UNITS,
         }
     }
 
     /// The size of `unit` in the smallest unit.
-    fn step(&self) -> f64 {
+    fn unit_size(&self) -> f64 {
         let (count, unit) = match self.unit.strip_prefix('8') {
             Some(unit) => (8.0, unit),
             None => (1.0, self.unit),
@@ -320,7 +320,7 @@ impl Parameter {
 
     /// A number of `unit` as an author would write it: in the largest unit that needs no fraction.
     fn format_value(&self, number: f64) -> String {
-        let total = number * self.step();
+        let total = number * self.unit_size();
         let mut units = self.units().iter();
         match units.find(|(_, size, _)| total > 0.0 && total % size == 0.0) {
             Some((name, size, _)) => format!("{}{name}", total / size),
@@ -330,7 +330,7 @@ impl Parameter {
 }
 
 impl Context {
-    fn read(text: &str) -> Option<Self> {
+    fn parse(text: &str) -> Option<Self> {
         Some(match text {
             "internal" => Self::Internal,
             "postmaster" => Self::Postmaster,
@@ -346,7 +346,7 @@ impl Context {
 
 /// Whether the server knows this time zone. If not, a running server keeps the old one after a reload, but does not start again once
 /// it has stopped.
-fn time_zone(value: &str) -> Result<(), String> {
+fn is_known_time_zone(value: &str) -> Result<(), String> {
     // With a digit, it is an offset, or a rule of POSIX such as `EST5EDT`.
     let is_rule = value.contains(|c: char| c.is_ascii_digit());
     let mut known = time_zones().chain(OLDER_ZONES.lines());
@@ -354,14 +354,14 @@ fn time_zone(value: &str) -> Result<(), String> {
         return Ok(());
     }
     let help = match similar_time_zone(value) {
-        Some(meant) => format!("write `{meant}`"),
+        Some(suggestion) => format!("write `{suggestion}`"),
         None => "write its name, as in `Europe/Berlin`".to_owned(),
     };
     Err(format!("`{value}` is not a time zone: {help}"))
 }
 
 /// Whether a word is one of these. Where `on` and `off` are, their other spellings are known too.
-fn one_of(words: &[&str], word: &str) -> Result<(), String> {
+fn is_one_of(words: &[&str], word: &str) -> Result<(), String> {
     let is_switch = ["true", "false", "yes", "no", "1", "0"]
         .iter()
         .any(|known| known.eq_ignore_ascii_case(word));
@@ -378,7 +378,7 @@ fn one_of(words: &[&str], word: &str) -> Result<(), String> {
 }
 
 /// The number at the start of a value, and the unit after it. Digits that begin with a zero are octal, as in `0640`.
-fn number(value: &str) -> Option<(f64, &str)> {
+fn split_number(value: &str) -> Option<(f64, &str)> {
     let value = value.trim_ascii();
     let end = value.find(|c: char| !(c.is_ascii_digit() || "+-.eE".contains(c)));
     let (digits, unit) = value.split_at(end.unwrap_or(value.len()));

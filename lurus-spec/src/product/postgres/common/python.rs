@@ -19,7 +19,7 @@ static DEPENDENCIES: LazyLock<Vec<Package<'static>>> = LazyLock::new(|| {
 static RELEASES: LazyLock<Vec<Package<'static>>> =
     LazyLock::new(|| packages(include_str!("python/releases.txt")));
 
-pub(super) fn known(release: &str) -> Option<&'static Package<'static>> {
+pub(super) fn known_release(release: &str) -> Option<&'static Package<'static>> {
     RELEASES
         .iter()
         .find(|known| known.version() == Some(release))
@@ -27,7 +27,7 @@ pub(super) fn known(release: &str) -> Option<&'static Package<'static>> {
 
 /// Whether the list lacks this release of Patroni.
 pub(super) fn is_unlocked(inventory: &Inventory, release: &str) -> bool {
-    inventory.patroni_requirements.is_none() && known(release).is_none()
+    inventory.patroni_requirements.is_none() && known_release(release).is_none()
 }
 
 /// The list for this release of Patroni, with a line for each package.
@@ -41,7 +41,7 @@ pub(super) fn requirements(inventory: &Inventory, release: &str) -> Vec<String> 
             .collect(),
         None => DEPENDENCIES
             .iter()
-            .chain(known(release))
+            .chain(known_release(release))
             .map(line)
             .collect(),
     }

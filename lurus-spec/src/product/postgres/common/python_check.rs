@@ -6,7 +6,7 @@ use crate::component::{Check, Rule};
 use crate::model::requirements::{PATH, Package, packages};
 use crate::plan::{Build, Plan};
 use crate::product::postgres::common::image::{CITUS, POSTGRES};
-use crate::product::postgres::common::python::{PATRONI, known, release};
+use crate::product::postgres::common::python::{PATRONI, known_release, release};
 use crate::report::{Diagnostic, Origin, Report};
 
 /// A Dockerfile has no longer lines, and the list is one argument of a shell.
@@ -22,19 +22,19 @@ A newer release is installed without a hash, with whatever further packages it n
 URLs or environment markers, and at most 64,000 bytes of them. It needs the Patroni release of the image's tag, and setuptools.
 The finding prints the command that writes it.",
     source: "pip, Secure installs",
-    check: Check::Planned(locked),
+    check: Check::Planned(check_locked),
 };
 
-fn locked(plan: &Plan, report: &mut Report) {
+fn check_locked(plan: &Plan, report: &mut Report) {
     let inventory = &plan.inventory;
     let builds = plan.workloads.iter().filter_map(|it| it.build.as_ref());
     let with_patroni = builds.filter(|build| build.dockerfile.contains("/opt/patroni"));
-    let bases = BTreeSet::from_iter(with_patroni.flat_map(Build::bases));
+    let bases = BTreeSet::from_iter(with_patroni.flat_map(Build::base_images));
     for base in [&POSTGRES, &CITUS] {
         let is_used = inventory
             .image(base.image)
             .is_some_and(|pin| bases.contains(&pin.image));
-        let Some(pin) = inventory.image(base.built).filter(|_| is_used) else {
+        let Some(pin) = inventory.image(base.built_image).filter(|_| is_used) else {
             continue;
         };
         let Some(release) = release(&pin.image) else {
@@ -42,7 +42,7 @@ fn locked(plan: &Plan, report: &mut Report) {
         };
         let finding = match inventory.patroni_requirements {
             Some(text) => first_error(&packages(text), &release),
-            None => known(&release).is_none().then(|| {
+            None => known_release(&release).is_none().then(|| {
                 LOCKED
                     .warning(format!("Patroni {release} is installed without a hash"))
                     .primary(pin.origin.clone(), "Lurus does not know this release")

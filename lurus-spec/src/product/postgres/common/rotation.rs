@@ -17,7 +17,7 @@ pub(in crate::product) struct Servers {
     /// The folder with the scripts in each of them.
     pub(in crate::product) mount: &'static str,
     /// What clients notice while the members are recreated.
-    pub(in crate::product) pause: Words,
+    pub(in crate::product) client_impact: Words,
 }
 
 impl Servers {
@@ -27,66 +27,72 @@ impl Servers {
         secret: SecretName,
         variable: &str,
     ) -> Rotation {
-        let explains = Words::new(
+        let explanation = Words::new(
             "Members accept both the old and the new password from each other until all have the new one.",
             "在所有成员换用新密码之前，成员之间新旧密码均可使用。",
         );
         Rotation {
             secret,
-            explains: self.explained(&explains),
-            steps: vec![self.set_password_step(variable), self.recreated()],
+            explanation: self.with_client_impact(&explanation),
+            steps: vec![self.set_password_step(variable), self.recreate_step()],
         }
     }
 
     /// The steps for a password that others log in with.
-    pub(in crate::product) fn of_clients(
+    pub(in crate::product) fn client_rotation(
         &self,
         secret: SecretName,
         variable: &str,
-        explains: &Words,
+        explanation: &Words,
     ) -> Rotation {
         Rotation {
             secret,
-            explains: self.explained(explains),
+            explanation: self.with_client_impact(explanation),
             steps: vec![
                 self.set_password_step(variable),
                 RotationStep::RecreateClients,
-                self.recreated(),
+                self.recreate_step(),
             ],
         }
     }
 
     /// The steps for a secret that each member reads when it starts.
-    pub(in crate::product) fn read_at_start(
+    pub(in crate::product) fn restart_rotation(
         &self,
         secret: SecretName,
-        explains: &Words,
+        explanation: &Words,
     ) -> Rotation {
         Rotation {
             secret,
-            explains: self.explained(explains),
-            steps: vec![self.recreated()],
+            explanation: self.with_client_impact(explanation),
+            steps: vec![self.recreate_step()],
         }
     }
 
-    fn explained(&self, explains: &Words) -> Words {
-        let both = |language| format!("{} {}", explains.of(language), self.pause.of(language));
-        let chinese = both(Language::Chinese).replace("。 ", "。");
-        Words::new(both(Language::English), chinese)
+    fn with_client_impact(&self, explanation: &Words) -> Words {
+        let combined_text = |language| {
+            format!(
+                "{} {}",
+                explanation.of(language),
+                self.client_impact.of(language)
+            )
+        };
+        let chinese = combined_text(Language::Chinese).replace("。 ", "。");
+        Words::new(combined_text(Language::English), chinese)
     }
 
     fn set_password_step(&self, variable: &str) -> RotationStep {
         let script = format!("{}/tell.sh", self.mount);
         RotationStep::Exec {
-            says: Words::new("Set the new password in PostgreSQL", "让数据库接受新密码"),
+            description: Words::new("Set the new password in PostgreSQL", "让数据库接受新密码"),
             members: self.members.clone(),
             command: vec!["sh".to_owned(), script, variable.to_owned()],
         }
     }
 
-    fn recreated(&self) -> RotationStep {
+    fn recreate_step(&self) -> RotationStep {
         RotationStep::Recreate {
-            says: Words::new(
+            description: Words::new(
                 "Give the new password to the members",
                 "让数据库成员使用新密码",
             ),
@@ -95,16 +101,18 @@ impl Servers {
     }
 
     /// The passwords of everybody who logs in from outside the members, except for the pooler, which has its own.
-    pub(in crate::product) fn of_contents(
+    pub(in crate::product) fn login_rotations(
         &self,
         contents: &Contents<'_>,
         lowering: &Lowering<'_>,
     ) -> Vec<Rotation> {
-        let pooler = contents.pooler(lowering).map(|login| login.user.as_str());
+        let pooler = contents
+            .pooler_login(lowering)
+            .map(|login| login.user.as_str());
         let logins = contents.logins(lowering).into_iter();
         let logins = logins.filter(|(role, ..)| Some(role.as_str()) != pooler);
         let rotations = logins.map(|(role, variable, secret)| {
-            let explains = match role.as_str() {
+            let explanation = match role.as_str() {
                 "monitor" => Words::new(
                     "Metrics are missing for a few seconds, until the exporters are recreated.",
                     "重建 exporter 之前的数秒内没有指标。",
@@ -118,7 +126,7 @@ impl Servers {
                     "从第一步起，旧密码被拒绝。已打开的连接不受影响；需要新连接的客户端在重建之后才能连上。",
                 ),
             };
-            self.of_clients(secret, variable.as_str(), &explains)
+            self.client_rotation(secret, variable.as_str(), &explanation)
         });
         rotations.collect()
     }

@@ -11,7 +11,7 @@ use crate::literal::{Duration, Name};
 use crate::localization::Words;
 use crate::plan::{Body, ConfigFile, Cost, DriftCheck, Symbol, Text, Tls};
 use crate::product::postgres::common::owners::{self, Databases};
-use crate::product::postgres::common::server::{FOR_MONITORING, Lookup};
+use crate::product::postgres::common::server::{MONITORING_CONNECTIONS, UserLookupValues};
 use crate::product::postgres::common::{Contents, Locale, SqlDatabase, SqlUser, archive};
 use crate::template;
 use crate::yaml::{Node, map, seq};
@@ -37,7 +37,7 @@ pub(in crate::product) struct MemberOptions {
 
 /// Values for `member.sh.hbs`.
 #[derive(Debug, Default, Serialize)]
-pub(in crate::product) struct Member {
+pub(in crate::product) struct MemberScriptValues {
     pub(in crate::product) address: String,
     pub(in crate::product) rest: String,
     pub(in crate::product) probe_timeout: Option<u64>,
@@ -79,7 +79,7 @@ pub(in crate::product) struct DatabaseSql {
 
 impl DatabaseSql {
     fn new() -> Self {
-        let lookup = Lookup {
+        let lookup = UserLookupValues {
             database: String::new(),
             pooler: "%1$I".to_owned(),
         };
@@ -95,24 +95,24 @@ impl DatabaseSql {
 /// The files, for the folder that has the other configuration of a member.
 pub(in crate::product) fn files(
     contents: &Contents<'_>,
-    particulars: MemberOptions,
+    member_options: MemberOptions,
     lowering: &Lowering<'_>,
 ) -> Vec<ConfigFile> {
-    let members = particulars.members.iter();
+    let members = member_options.members.iter();
     let members = members.map(|(role, variable)| ((*role).to_owned(), (*variable).to_owned()));
     let logins = contents.logins(lowering).into_iter();
     let logins = logins.map(|(role, variable, _)| (role, variable.to_string()));
     let logins = members.chain(logins);
     let state = lowering.site.encryption(&contents.meta.name.value);
-    let member = Member {
-        probe_timeout: particulars.probe_timeout,
-        needs_standby: particulars.needs_standby,
-        synchronous: particulars.synchronous.clone(),
-        lock_queue_timeout: particulars.lock_queue_timeout.as_millis(),
-        authority: state.is_used().then_some(Tls::AUTHORITY),
-        is_sharded: !matches!(particulars.databases, Databases::CreatedByMember),
+    let member = MemberScriptValues {
+        probe_timeout: member_options.probe_timeout,
+        needs_standby: member_options.needs_standby,
+        synchronous: member_options.synchronous.clone(),
+        lock_queue_timeout: member_options.lock_queue_timeout.as_millis(),
+        authority: state.clients_use_tls().then_some(Tls::AUTHORITY),
+        is_sharded: !matches!(member_options.databases, Databases::CreatedByMember),
         address: Symbol::OwnAddress.token(),
-        rest: particulars.rest.clone().unwrap_or_default(),
+        rest: member_options.rest.clone().unwrap_or_default(),
         logins: logins
             .map(|(role, variable)| RoleLogin { role, variable })
             .collect(),
@@ -123,11 +123,11 @@ pub(in crate::product) fn files(
         .backed_up_by(&contents.meta.name.value)
         .is_some()
     {
-        member.push_str(archive::FETCH);
+        member.push_str(archive::WAL_FETCH_FUNCTIONS);
     }
-    let settings = particulars.settings.is_some();
-    let is_copied = matches!(particulars.databases, Databases::CreatedByMember);
-    let described = described(contents, particulars, lowering);
+    let settings = member_options.settings.is_some();
+    let is_copied = matches!(member_options.databases, Databases::CreatedByMember);
+    let described = desired_state(contents, member_options, lowering);
     let sh = |name: &'static str, text: &str, cost| {
         ConfigFile::new(name, Body::Lines(text.into()), cost)
     };
@@ -192,15 +192,21 @@ pub(in crate::product) fn lock_report(mount: &str) -> Vec<Text> {
 }
 
 /// What the server should have, as the queries read it.
-fn described(contents: &Contents<'_>, particulars: MemberOptions, lowering: &Lowering<'_>) -> Node {
-    let pooler = contents.pooler(lowering).map(|login| login.user.as_str());
+fn desired_state(
+    contents: &Contents<'_>,
+    member_options: MemberOptions,
+    lowering: &Lowering<'_>,
+) -> Node {
+    let pooler = contents
+        .pooler_login(lowering)
+        .map(|login| login.user.as_str());
     let application = contents.user(&contents.role);
-    let application = application.map_or_else(|| role(contents.role.as_str()), of_user);
+    let application = application.map_or_else(|| role(contents.role.as_str()), user_values);
     let monitor = role("monitor")
-        .with("connections", FOR_MONITORING)
+        .with("connections", MONITORING_CONNECTIONS)
         .with("member_of", seq(["pg_monitor"]));
     // The administrator is there from the start.
-    let members = particulars.members.iter().map(|(name, _)| *name);
+    let members = member_options.members.iter().map(|(name, _)| *name);
     let members = members.filter(|name| *name != "postgres");
     let members = members.map(|name| match name {
         "replicator" => role(name).with("replication", true),
@@ -211,15 +217,17 @@ fn described(contents: &Contents<'_>, particulars: MemberOptions, lowering: &Low
     let roles = members
         .chain([application, monitor])
         .chain(pooler.map(role))
-        .chain(users.map(of_user));
+        .chain(users.map(user_values));
     let databases = contents.databases.iter().map(|set| {
         let database = &set.value;
-        match particulars.databases {
+        match member_options.databases {
             Databases::CreatedByMember => {
-                of_database(contents, database).with_some("pooler", pooler)
+                database_values(contents, database).with_some("pooler", pooler)
             }
-            Databases::Finished => of_database(contents, database).with("elsewhere", true),
-            Databases::Received => of_database(contents, database)
+            Databases::CreatedExternally => {
+                database_values(contents, database).with("elsewhere", true)
+            }
+            Databases::Received => database_values(contents, database)
                 .with("elsewhere", true)
                 .with("received", true),
         }
@@ -228,10 +236,10 @@ fn described(contents: &Contents<'_>, particulars: MemberOptions, lowering: &Low
     let creators = creators.filter(|user| user.creates_databases);
     let described = map([("roles", seq(roles)), ("databases", seq(databases))])
         .with("component", contents.meta.name.value.to_string())
-        .with_filled("creators", seq(creators.map(|user| user.name.to_string())));
-    let owners = owners::keys(contents, particulars.databases);
-    let described = described.with_some(owners::OWNERS, owners);
-    match particulars.settings {
+        .with_non_empty("creators", seq(creators.map(|user| user.name.to_string())));
+    let owners = owners::keys(contents, member_options.databases);
+    let described = described.with_some(owners::OWNERS_KEY, owners);
+    match member_options.settings {
         Some((settings, edit)) => described.with("settings", settings).with("edit", edit),
         None => described,
     }
@@ -242,11 +250,15 @@ fn role(name: &str) -> Node {
 }
 
 /// The server's own groups for whoever makes backups. A role that may copy all data learns no more by them.
-const FOR_BACKUPS: [&str; 3] = ["pg_checkpoint", "pg_read_all_settings", "pg_read_all_stats"];
+const BACKUP_ROLES: [&str; 3] = ["pg_checkpoint", "pg_read_all_settings", "pg_read_all_stats"];
 
-fn of_user(user: &SqlUser) -> Node {
+fn user_values(user: &SqlUser) -> Node {
     let groups = user.member_of.iter().map(|set| set.value.to_string());
-    let copies = user.replicates.then_some(FOR_BACKUPS).into_iter().flatten();
+    let copies = user
+        .replicates
+        .then_some(BACKUP_ROLES)
+        .into_iter()
+        .flatten();
     let copies = copies.filter(|role| !user.predefined.contains(role));
     let predefined = user.predefined.iter().copied().chain(copies);
     let groups = groups.chain(predefined.map(str::to_owned));
@@ -257,10 +269,10 @@ fn of_user(user: &SqlUser) -> Node {
     .with_some("replication", user.replicates.then_some(true))
     .with_some("connections", user.connections)
     .with_some("until", user.until.as_ref().map(ToString::to_string))
-    .with_filled("member_of", seq(groups))
+    .with_non_empty("member_of", seq(groups))
 }
 
-fn of_database(contents: &Contents<'_>, database: &SqlDatabase) -> Node {
+fn database_values(contents: &Contents<'_>, database: &SqlDatabase) -> Node {
     let users = || contents.users.iter().map(|set| &set.value);
     let writes = |user: &&SqlUser| {
         let mut writes = user.writes.iter();
@@ -297,21 +309,24 @@ fn of_database(contents: &Contents<'_>, database: &SqlDatabase) -> Node {
     .with_some("encoded", encoding)
     .with_some("locale", locale.map(ToString::to_string))
     .with_some("icu", locale.map(Locale::is_icu))
-    .with_filled("extensions", seq(extensions))
-    .with_filled("publications", seq(publications))
-    .with_filled("reads", seq(users().filter(reads).map(name)))
-    .with_filled("writes", seq(users().filter(writes).map(name)))
-    .with_filled("schemas", seq(schemas))
-    .with_filled("owner_members", seq(owners::members(contents, database)))
+    .with_non_empty("extensions", seq(extensions))
+    .with_non_empty("publications", seq(publications))
+    .with_non_empty("reads", seq(users().filter(reads).map(name)))
+    .with_non_empty("writes", seq(users().filter(writes).map(name)))
+    .with_non_empty("schemas", seq(schemas))
+    .with_non_empty(
+        "owner_members",
+        seq(owners::owner_role_members(contents, database)),
+    )
 }
 
 /// How to see whether the members are as described: any of them knows `what`, and each knows about itself.
-pub(in crate::product) fn comparisons(
+pub(in crate::product) fn drift_checks(
     what: Words,
     members: Vec<Name>,
     mount: &str,
 ) -> Vec<DriftCheck> {
-    let of = |what, members, script: &[&str]| DriftCheck {
+    let drift_check = |what, members, script: &[&str]| DriftCheck {
         what,
         members,
         command: ["sh"]
@@ -320,15 +335,15 @@ pub(in crate::product) fn comparisons(
             .map(|word| (*word).to_owned())
             .collect(),
     };
-    let own = members.iter().map(|member| {
+    let member_checks = members.iter().map(|member| {
         let what = Words::new(
             format!("whether {member} is healthy"),
             format!("{member} 是否正常"),
         );
         let script = format!("{mount}/own.sh");
-        of(what, vec![member.clone()], &[&script, member.as_str()])
+        drift_check(what, vec![member.clone()], &[&script, member.as_str()])
     });
-    let own: Vec<DriftCheck> = own.collect();
-    let differences = of(what, members, &[&format!("{mount}/differences.sh")]);
-    [differences].into_iter().chain(own).collect()
+    let member_checks: Vec<DriftCheck> = member_checks.collect();
+    let differences = drift_check(what, members, &[&format!("{mount}/differences.sh")]);
+    [differences].into_iter().chain(member_checks).collect()
 }

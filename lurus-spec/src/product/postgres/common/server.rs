@@ -16,7 +16,7 @@ use crate::localization::Words;
 use crate::model::{Encryption, Meta, Setting};
 use crate::plan::{ClientAccess, Symbol, Text, checked};
 use crate::product::postgres::common::image::Base;
-use crate::product::postgres::common::name::as_part;
+use crate::product::postgres::common::name::as_name_part;
 use crate::product::postgres::common::{
     HaMode, PRIMARY, PostgresRef, REPLICA, SQL, ServerParameter, SizeOptions, SqlDatabase, SqlName,
     SqlUser,
@@ -25,10 +25,10 @@ use crate::template;
 use crate::yaml::{Node, map, seq};
 
 /// Connections of the monitoring role: its limit in the database.
-pub(in crate::product) const FOR_MONITORING: u32 = 10;
+pub(in crate::product) const MONITORING_CONNECTIONS: u32 = 10;
 
 /// The default port of PostgreSQL.
-const USUAL_PORT: u16 = 5432;
+const DEFAULT_PORT: u16 = 5432;
 
 /// What is on the servers of a component.
 #[derive(Clone, Debug)]
@@ -60,7 +60,7 @@ pub(in crate::product) struct Server<'a> {
 
 /// Values for `user_lookup.sql.hbs`.
 #[derive(Debug, Default, Serialize)]
-pub(in crate::product) struct Lookup {
+pub(in crate::product) struct UserLookupValues {
     pub(in crate::product) database: String,
     pub(in crate::product) pooler: String,
 }
@@ -76,7 +76,7 @@ pub(in crate::product) struct ExternalGuarantees {
 }
 
 /// The command that runs a statement as the administrator, inside a member.
-const SQL_INSIDE: [&str; 5] = [
+const ADMIN_SQL_COMMAND: [&str; 5] = [
     "psql",
     "--no-psqlrc",
     "--username=postgres",
@@ -114,7 +114,7 @@ impl Contents<'_> {
     }
 
     /// The users that log in, besides the role of the applications.
-    pub(in crate::product) fn others(&self) -> impl Iterator<Item = &SqlUser> {
+    pub(in crate::product) fn other_users(&self) -> impl Iterator<Item = &SqlUser> {
         let users = self.users.iter().map(|set| &set.value);
         users.filter(move |user| !user.is_group && user.name != self.role)
     }
@@ -144,7 +144,7 @@ impl Contents<'_> {
     }
 
     /// The databases that a user has any right to.
-    pub(in crate::product) fn used_by(&self, user: &SqlName) -> Vec<String> {
+    pub(in crate::product) fn databases_used_by(&self, user: &SqlName) -> Vec<String> {
         let names = self.groups_of(user);
         let rights = names.iter().filter_map(|name| self.user(name));
         let rights = rights.flat_map(SqlUser::databases);
@@ -160,7 +160,7 @@ impl Contents<'_> {
     fn databases_for(&self, user: &SqlName) -> String {
         match self.user(user) {
             Some(user) if user.creates_databases => "all".to_owned(),
-            _ => self.used_by(user).join(","),
+            _ => self.databases_used_by(user).join(","),
         }
     }
 
@@ -170,21 +170,21 @@ impl Contents<'_> {
             return self.meta.secret("app-password");
         }
         // A secret has a shorter name than a role may have.
-        let room = 48_usize.saturating_sub(self.meta.name.value.as_str().len());
-        let longest = room.max(8);
+        let max_length = 48_usize.saturating_sub(self.meta.name.value.as_str().len());
+        let longest = max_length.max(8);
         let part = |user: &SqlName| {
-            let mut name = as_part(user.as_str(), '-').to_ascii_lowercase();
+            let mut name = as_name_part(user.as_str(), '-').to_ascii_lowercase();
             name.truncate(longest);
             name
         };
-        let users = || self.others().map(|other| &other.name);
+        let users = || self.other_users().map(|other| &other.name);
         let mut earlier = users().take_while(|other| *other != user);
         let name = match earlier.any(|other| are_similar(other, user, longest)) {
             false => part(user),
             true => {
                 let mut known = BTreeSet::new();
                 let users: Vec<&SqlName> = users().filter(|other| known.insert(*other)).collect();
-                let names = numbered(users.iter().map(|user| part(user)), '-', longest);
+                let names = make_unique(users.iter().map(|user| part(user)), '-', longest);
                 let mut names = users.into_iter().zip(names);
                 let own = names.find(|(other, _)| *other == user);
                 own.map_or_else(|| part(user), |(_, name)| name)
@@ -210,12 +210,12 @@ impl Contents<'_> {
         ]
         .map(|(name, reach)| Endpoint {
             login: Some(login(&self.role)),
-            logins: self.others().map(|user| login(&user.name)).collect(),
-            limits: limits.clone(),
+            logins: self.other_users().map(|user| login(&user.name)).collect(),
+            user_connection_limits: limits.clone(),
             connections: Some(connections),
             transport: Transport::of(site.encryption(&self.meta.name.value)),
-            inside: self.databases(),
-            open_ended: self.users.iter().any(|set| set.value.creates_databases),
+            resource_names: self.databases(),
+            allows_other_names: self.users.iter().any(|set| set.value.creates_databases),
             ..Endpoint::new(name, "postgresql", self.meta.name.value.clone(), SQL, reach)
         })
     }
@@ -233,14 +233,14 @@ impl Contents<'_> {
             ),
         ]
         .map(|(suffix, purpose)| SecretDeclaration::new(self.meta, suffix, purpose));
-        own.into_iter().chain(self.secrets_of_others()).collect()
+        own.into_iter().chain(self.other_user_secrets()).collect()
     }
 
     /// Passwords of the users that log in besides the role of the applications.
-    pub(in crate::product) fn secrets_of_others(&self) -> impl Iterator<Item = SecretDeclaration> {
+    pub(in crate::product) fn other_user_secrets(&self) -> impl Iterator<Item = SecretDeclaration> {
         // A check reports users that are described twice.
         let mut known = BTreeSet::new();
-        let others = self.others();
+        let others = self.other_users();
         let others = others.filter(move |user| known.insert(user.name.clone()));
         others.map(move |user| SecretDeclaration {
             name: self.password(&user.name),
@@ -253,15 +253,15 @@ impl Contents<'_> {
     }
 
     /// The statements, for each database, that let the connection pooler look up passwords.
-    pub(in crate::product) fn lookups(&self, lowering: &Lowering<'_>) -> Vec<String> {
-        let Some(pooler) = self.pooler(lowering) else {
+    pub(in crate::product) fn auth_lookup_sql(&self, lowering: &Lowering<'_>) -> Vec<String> {
+        let Some(pooler) = self.pooler_login(lowering) else {
             return Vec::new();
         };
         let lookup = |database| {
             let text = template::render(
                 "user_lookup.sql",
                 include_str!("user_lookup.sql.hbs"),
-                &Lookup {
+                &UserLookupValues {
                     database,
                     pooler: pooler.user.clone(),
                 },
@@ -280,12 +280,12 @@ impl Contents<'_> {
             let variable: EnvName = checked(variable);
             (role, variable, secret)
         };
-        let pooler = self.pooler(lowering).map(|login| {
+        let pooler = self.pooler_login(lowering).map(|login| {
             let password = login.password.clone();
             own(login.user.clone(), "ROLE_POOLER_PASSWORD", password)
         });
-        let variables = variables_of(self.others().map(|user| user.name.as_str()));
-        let users = self.others().zip(variables);
+        let variables = password_variables(self.other_users().map(|user| user.name.as_str()));
+        let users = self.other_users().zip(variables);
         let users = users
             .map(|(user, variable)| (user.name.to_string(), variable, self.password(&user.name)));
         let monitor = self.meta.secret("monitor-password");
@@ -308,8 +308,8 @@ impl Contents<'_> {
     ) -> BTreeMap<EnvName, Text> {
         let members = lowering.members(group);
         let port = members.first().and_then(|member| member.port(SQL));
-        let elsewhere = port.filter(|port| port.get() != USUAL_PORT);
-        let port = elsewhere.map(|_| {
+        let custom_port = port.filter(|port| port.get() != DEFAULT_PORT);
+        let port = custom_port.map(|_| {
             let variable: EnvName = checked("PGPORT");
             (variable, Text::from(Symbol::OwnPort(SQL.into())))
         });
@@ -321,18 +321,18 @@ impl Contents<'_> {
 
     /// Lines of `pg_hba` for clients outside a group of servers: which role may log in from which address. The first
     /// matching line applies.
-    pub(in crate::product) fn access(
+    pub(in crate::product) fn hba_lines(
         &self,
         group: &Name,
         state: Encryption,
         lowering: &Lowering<'_>,
     ) -> Vec<String> {
         let databases = self.databases().join(",");
-        let pooler = self.pooler(lowering).map(|login| &login.user);
+        let pooler = self.pooler_login(lowering).map(|login| &login.user);
         let mut roles = vec![(self.databases_for(&self.role), self.role())];
         roles.extend(pooler.map(|role| (databases.clone(), role.clone())));
         let first = roles.len();
-        for user in self.others() {
+        for user in self.other_users() {
             let used = self.databases_for(&user.name);
             match roles[first..].iter_mut().find(|(same, _)| *same == used) {
                 Some((_, names)) => *names += &format!(",{}", user.name),
@@ -347,7 +347,7 @@ impl Contents<'_> {
             // Barman also asks for settings, in the database that every server has.
             roles.push(("postgres,replication".to_owned(), copying.join(",")));
         }
-        let everything = match databases.as_str() {
+        let all_databases = match databases.as_str() {
             "" => "postgres".to_owned(),
             some => format!("postgres,{some}"),
         };
@@ -355,13 +355,13 @@ impl Contents<'_> {
         let mut lines = Vec::new();
         for source in lowering.client_sources(group, SQL) {
             lines.push(format!(
-                "{host} {everything} monitor {source} scram-sha-256"
+                "{host} {all_databases} monitor {source} scram-sha-256"
             ));
             for (databases, role) in &roles {
                 lines.push(format!("{host} {databases} {role} {source} scram-sha-256"));
             }
         }
-        for source in lowering.outside_sources(group, SQL) {
+        for source in lowering.external_sources(group, SQL) {
             // The pooler is in the cluster.
             for (databases, role) in roles.iter().filter(|(_, role)| Some(role) != pooler) {
                 lines.push(format!("{host} {databases} {role} {source} scram-sha-256"));
@@ -376,7 +376,7 @@ impl Contents<'_> {
         &self,
         postgres: &PostgresRef,
         lowering: &Lowering<'_>,
-        promises: ExternalGuarantees,
+        guarantees: ExternalGuarantees,
     ) -> Option<ClientAccess> {
         let name = &self.meta.name.value;
         let state = lowering.site.encryption(name);
@@ -386,20 +386,20 @@ impl Contents<'_> {
             access.entry.get("members").cloned()
         };
         let write = outside(postgres.primary())?;
-        let database = self.used_by(&self.role).into_iter().next()?;
+        let database = self.databases_used_by(&self.role).into_iter().next()?;
         let (servers, _) = lowering.endpoint(&postgres.members())?.group()?;
         let members = lowering.members(servers).iter().map(|member| {
-            let status = promises
+            let status = guarantees
                 .status
                 .map(|status| seq(status(&member.name, state)));
             map([("service", Node::str(member.name.as_str()))]).with_some("status", status)
         });
-        let users = self.others().map(|user| {
+        let users = self.other_users().map(|user| {
             let password = Symbol::Secret(self.password(&user.name));
             map([
                 ("role", Node::str(user.name.as_str())),
                 ("password_env", Node::str(password.token())),
-                ("databases", seq(self.used_by(&user.name))),
+                ("databases", seq(self.databases_used_by(&user.name))),
             ])
         });
         Some(ClientAccess {
@@ -417,15 +417,18 @@ impl Contents<'_> {
                 Symbol::Secret(self.password(&self.role)).token(),
             )
             .with("database", database)
-            .with_filled("users", seq(users))
-            .with_some("tls", state.is_used().then_some(true))
-            .with("synchronous", promises.synchronous)
-            .with("sql", seq(SQL_INSIDE)),
+            .with_non_empty("users", seq(users))
+            .with_some("tls", state.clients_use_tls().then_some(true))
+            .with("synchronous", guarantees.synchronous)
+            .with("sql", seq(ADMIN_SQL_COMMAND)),
         })
     }
 
     /// The login of the connection pooler. A check refuses more than one.
-    pub(in crate::product) fn pooler<'l>(&self, lowering: &Lowering<'l>) -> Option<&'l Login> {
+    pub(in crate::product) fn pooler_login<'l>(
+        &self,
+        lowering: &Lowering<'l>,
+    ) -> Option<&'l Login> {
         let mut accounts = lowering.accounts(&self.meta.name.value).into_iter();
         let pooler = accounts.find(|account| match account.privilege {
             Privilege::Passwords => true,
@@ -435,12 +438,12 @@ impl Contents<'_> {
 }
 
 /// The variables with the passwords of these users, in their order.
-pub(in crate::product) fn variables_of<'u>(
+pub(in crate::product) fn password_variables<'u>(
     users: impl IntoIterator<Item = &'u str>,
 ) -> Vec<EnvName> {
     let parts = users.into_iter();
-    let parts = parts.map(|user| as_part(user, '_').to_ascii_uppercase());
-    let names = numbered(parts, '_', usize::MAX).into_iter();
+    let parts = parts.map(|user| as_name_part(user, '_').to_ascii_uppercase());
+    let names = make_unique(parts, '_', usize::MAX).into_iter();
     names
         .map(|name| checked(&format!("USER_{name}_PASSWORD")))
         .collect()
@@ -461,9 +464,9 @@ fn are_similar(one: &SqlName, other: &SqlName, longest: usize) -> bool {
 
 /// Names of which each is there once. The first of several equal ones stays as it is, so that a new user at the end changes nothing for
 /// the others. Each further one gets a number that makes it a name of its own.
-pub(in crate::product) fn numbered(
+pub(in crate::product) fn make_unique(
     names: impl IntoIterator<Item = String>,
-    between: char,
+    separator: char,
     longest: usize,
 ) -> Vec<String> {
     let names: Vec<String> = names.into_iter().collect();
@@ -474,7 +477,7 @@ pub(in crate::product) fn numbered(
             return name.clone();
         }
         let with = |number: u32| {
-            let end = format!("{between}{number}");
+            let end = format!("{separator}{number}");
             let max = longest.saturating_sub(end.len()).min(name.len());
             format!("{}{end}", &name[..max])
         };

@@ -62,7 +62,7 @@ pub struct ServerParameter {
 
 /// Adds what an author typed to the parameters of a component.
 #[track_caller]
-pub(in crate::product) fn add(
+pub(in crate::product) fn add_parameter(
     meta: &mut Meta,
     parameters: &mut Vec<Setting<ServerParameter>>,
     name: Input<ParameterName>,
@@ -71,27 +71,27 @@ pub(in crate::product) fn add(
     let origin = Origin::caller();
     let name = meta.accept("parameter", name, &origin);
     let value = meta.accept("parameter", Input::parse(&value.to_string()), &origin);
-    let both = name.zip(value);
-    parameters.extend(both.map(|(name, value)| {
+    let name_and_value = name.zip(value);
+    parameters.extend(name_and_value.map(|(name, value)| {
         let parameter = ServerParameter { name, value };
         Setting::new(parameter, origin)
     }));
 }
 
 impl ServerParameter {
-    pub(in crate::product) fn is(&self, name: &str) -> bool {
+    pub(in crate::product) fn has_name(&self, name: &str) -> bool {
         self.name.as_str().eq_ignore_ascii_case(name)
     }
 
     /// Whether Patroni takes it only from its store, so that it is the same for all members.
     pub(in crate::product) fn is_shared(&self) -> bool {
-        SHARED.iter().any(|name| self.is(name))
+        SHARED_PARAMETERS.iter().any(|name| self.has_name(name))
     }
 
     /// What sets it instead; `None` if an author may.
-    pub(in crate::product) fn set_by(&self) -> Option<&'static str> {
-        let mut own = MANAGED.iter();
-        own.find(|(name, _)| self.is(name)).map(|(_, by)| *by)
+    pub(in crate::product) fn managed_by(&self) -> Option<&'static str> {
+        let mut own = MANAGED_PARAMETERS.iter();
+        own.find(|(name, _)| self.has_name(name)).map(|(_, by)| *by)
     }
 
     /// The size that it sets; `None` if it sets none.
@@ -102,7 +102,7 @@ impl ServerParameter {
     }
 
     /// The value in YAML: a whole number without quotes.
-    fn node(&self) -> Node {
+    fn yaml_value(&self) -> Node {
         let value = self.value.as_str();
         let number = value.parse::<i64>().ok();
         let number = number.filter(|number| number.to_string() == value);
@@ -120,16 +120,16 @@ pub(in crate::product) fn change_cost(
     if option != "parameter" {
         return super::database::change_cost(option, before, after);
     }
-    let said = before.into_iter().chain(after);
-    let mut names = said.filter_map(|said| Some(said.split_once(" = ")?.0));
+    let values = before.into_iter().chain(after);
+    let mut names = values.filter_map(|values| Some(values.split_once(" = ")?.0));
     let needs_steps = names.any(|name| {
-        let mut shared = SHARED.iter();
+        let mut shared = SHARED_PARAMETERS.iter();
         shared.any(|shared| shared.eq_ignore_ascii_case(name))
-            || parameters::find_any(name).is_none_or(parameters::Parameter::cost_is_restart)
+            || parameters::find_any(name).is_none_or(parameters::Parameter::needs_restart)
     });
     (!needs_steps).then_some(ChangeCost {
         cost: OptionCost::Reload,
-        told: None,
+        warning: None,
     })
 }
 
@@ -141,12 +141,14 @@ impl fmt::Display for ServerParameter {
 }
 
 /// The parameters that an author may set in the file of a Patroni member, and that a server reads only when it starts.
-pub(in crate::product) fn read_at_start() -> impl Iterator<Item = &'static str> {
-    let is_own = |name: &str| SHARED.contains(&name) || MANAGED.iter().any(|(own, _)| *own == name);
-    parameters::read_at_start().filter(move |name| !is_own(name))
+pub(in crate::product) fn restart_parameters() -> impl Iterator<Item = &'static str> {
+    let is_own = |name: &str| {
+        SHARED_PARAMETERS.contains(&name) || MANAGED_PARAMETERS.iter().any(|(own, _)| *own == name)
+    };
+    parameters::restart_parameter_names().filter(move |name| !is_own(name))
 }
 
-const SHARED: [&str; 9] = [
+const SHARED_PARAMETERS: [&str; 9] = [
     "max_connections",
     "max_locks_per_transaction",
     "max_prepared_transactions",
@@ -159,57 +161,57 @@ const SHARED: [&str; 9] = [
 ];
 
 /// Parameters that follow from the description, or without which members do not work, and what to do instead of setting them.
-const MANAGED: &[(&str, &str)] = &[
-    ("archive_cleanup_command", MEMBERS),
-    ("archive_command", BACKUPS),
-    ("archive_library", BACKUPS),
-    ("archive_mode", BACKUPS),
-    ("archive_timeout", BACKUPS),
-    ("citus.node_conninfo", MEMBERS),
-    ("cluster_name", MEMBERS),
-    ("config_file", MEMBERS),
-    ("data_directory", MEMBERS),
-    ("external_pid_file", MEMBERS),
-    ("hba_file", ACCESS),
-    ("hot_standby", MEMBERS),
-    ("ident_file", ACCESS),
+const MANAGED_PARAMETERS: &[(&str, &str)] = &[
+    ("archive_cleanup_command", MEMBERS_HELP),
+    ("archive_command", BACKUPS_HELP),
+    ("archive_library", BACKUPS_HELP),
+    ("archive_mode", BACKUPS_HELP),
+    ("archive_timeout", BACKUPS_HELP),
+    ("citus.node_conninfo", MEMBERS_HELP),
+    ("cluster_name", MEMBERS_HELP),
+    ("config_file", MEMBERS_HELP),
+    ("data_directory", MEMBERS_HELP),
+    ("external_pid_file", MEMBERS_HELP),
+    ("hba_file", ACCESS_HELP),
+    ("hot_standby", MEMBERS_HELP),
+    ("ident_file", ACCESS_HELP),
     ("listen_addresses", "use `.network(…)`"),
-    ("logging_collector", MEMBERS),
+    ("logging_collector", MEMBERS_HELP),
     ("max_connections", "use `.max_connections(…)`"),
-    ("password_encryption", ACCESS),
+    ("password_encryption", ACCESS_HELP),
     ("port", "use `.port(…)`"),
-    ("primary_conninfo", MEMBERS),
-    ("primary_slot_name", MEMBERS),
-    ("promote_trigger_file", MEMBERS),
-    ("recovery_end_command", MEMBERS),
-    ("recovery_target", MEMBERS),
-    ("recovery_target_action", MEMBERS),
-    ("recovery_target_inclusive", MEMBERS),
-    ("recovery_target_lsn", MEMBERS),
-    ("recovery_target_name", MEMBERS),
-    ("recovery_target_time", MEMBERS),
-    ("recovery_target_timeline", MEMBERS),
-    ("recovery_target_xid", MEMBERS),
-    ("restore_command", BACKUPS),
+    ("primary_conninfo", MEMBERS_HELP),
+    ("primary_slot_name", MEMBERS_HELP),
+    ("promote_trigger_file", MEMBERS_HELP),
+    ("recovery_end_command", MEMBERS_HELP),
+    ("recovery_target", MEMBERS_HELP),
+    ("recovery_target_action", MEMBERS_HELP),
+    ("recovery_target_inclusive", MEMBERS_HELP),
+    ("recovery_target_lsn", MEMBERS_HELP),
+    ("recovery_target_name", MEMBERS_HELP),
+    ("recovery_target_time", MEMBERS_HELP),
+    ("recovery_target_timeline", MEMBERS_HELP),
+    ("recovery_target_xid", MEMBERS_HELP),
+    ("restore_command", BACKUPS_HELP),
     (
         "shared_buffers",
         "use `.shared_buffers(…)` or `.memory(…)`, of which it is a quarter",
     ),
     ("synchronous_standby_names", "use `.synchronous(…)`"),
-    ("unix_socket_directories", MEMBERS),
-    ("wal_log_hints", MEMBERS),
+    ("unix_socket_directories", MEMBERS_HELP),
+    ("wal_log_hints", MEMBERS_HELP),
 ];
 
-const BACKUPS: &str = "describe `Backups`, which sets it";
-const MEMBERS: &str = "remove it: the members depend on the generated value";
-const ACCESS: &str = "remove it: client authentication is derived from the description";
+const BACKUPS_HELP: &str = "describe `Backups`, which sets it";
+const MEMBERS_HELP: &str = "remove it: the members depend on the generated value";
+const ACCESS_HELP: &str = "remove it: client authentication is derived from the description";
 
 /// The parameter with the libraries that the server loads when it starts.
-pub(in crate::product) const LIBRARIES: &str = "shared_preload_libraries";
+pub(in crate::product) const PRELOAD_PARAMETER: &str = "shared_preload_libraries";
 
 /// Every parameter that lists libraries. If one of the others is missing, the server runs, and refuses each connection.
 const LIBRARY_LISTS: [&str; 3] = [
-    LIBRARIES,
+    PRELOAD_PARAMETER,
     "session_preload_libraries",
     "local_preload_libraries",
 ];
@@ -225,7 +227,8 @@ pub(in crate::product) fn libraries_in<'p>(
     parameters: &'p [Setting<ServerParameter>],
     lists: &'static [&str],
 ) -> impl Iterator<Item = (&'p str, &'p Origin)> {
-    let is_list = |set: &&Setting<ServerParameter>| lists.iter().any(|list| set.value.is(list));
+    let is_list =
+        |set: &&Setting<ServerParameter>| lists.iter().any(|list| set.value.has_name(list));
     let libraries = parameters.iter().filter(is_list).flat_map(|set| {
         let names = set.value.value.as_str().split(',').map(str::trim);
         names.map(move |name| (name, &set.origin))
@@ -240,9 +243,9 @@ fn libraries(
     query_statistics: bool,
 ) -> Option<String> {
     let extensions = databases.iter().flat_map(|set| &set.value.extensions);
-    let needed = extensions.filter_map(|set| extensions::library(set.value.as_str()));
-    let named = libraries_in(parameters, &[LIBRARIES]).map(|(name, _)| name);
-    let statistics = query_statistics.then_some(extensions::STATISTICS);
+    let needed = extensions.filter_map(|set| extensions::preload_library(set.value.as_str()));
+    let named = libraries_in(parameters, &[PRELOAD_PARAMETER]).map(|(name, _)| name);
+    let statistics = query_statistics.then_some(extensions::STATISTICS_EXTENSION);
     let mut libraries: Vec<&str> = Vec::new();
     for library in needed.chain(named).chain(statistics) {
         if !libraries.contains(&library) {
@@ -255,42 +258,46 @@ fn libraries(
 }
 
 /// The parameter with the database that has `pg_cron`.
-pub(in crate::product) const JOBS: &str = "cron.database_name";
+pub(in crate::product) const CRON_DATABASE_PARAMETER: &str = "cron.database_name";
 
 /// The parameters that Lurus sets for `pg_cron`, which reads them when the server starts.
-pub(in crate::product) const OF_JOBS: [&str; 2] = [JOBS, "cron.use_background_workers"];
+pub(in crate::product) const CRON_PARAMETERS: [&str; 2] =
+    [CRON_DATABASE_PARAMETER, "cron.use_background_workers"];
 
 /// The database that has `pg_cron`, if one has it. A check refuses more than one.
-pub(in crate::product) fn jobs_in(databases: &[Setting<SqlDatabase>]) -> Option<&SqlName> {
+pub(in crate::product) fn cron_database(databases: &[Setting<SqlDatabase>]) -> Option<&SqlName> {
     let mut databases = databases.iter().map(|set| &set.value);
     let found = databases.find(|database| {
         let mut extensions = database.extensions.iter();
-        extensions.any(|set| set.value.as_str() == extensions::CRON)
+        extensions.any(|set| set.value.as_str() == extensions::CRON_EXTENSION)
     });
     found.map(|database| &database.name)
 }
 
 /// The parameters that extensions need. The libraries are also those that the author named.
-pub(in crate::product) fn for_extensions(
+pub(in crate::product) fn extension_parameters(
     databases: &[Setting<SqlDatabase>],
     parameters: &[Setting<ServerParameter>],
     query_statistics: bool,
 ) -> Vec<(&'static str, String)> {
     let libraries = libraries(databases, parameters, query_statistics);
-    let libraries = libraries.map(|names| (LIBRARIES, names));
-    let jobs = jobs_in(databases).into_iter().flat_map(|database| {
+    let libraries = libraries.map(|names| (PRELOAD_PARAMETER, names));
+    let jobs = cron_database(databases).into_iter().flat_map(|database| {
         // Without background workers, jobs log in over the network, and have no password.
-        OF_JOBS
+        CRON_PARAMETERS
             .into_iter()
             .zip([database.to_string(), "on".to_owned()])
     });
-    let is_chosen = |name: &str| parameters.iter().any(|set| set.value.is(name));
+    let is_chosen = |name: &str| parameters.iter().any(|set| set.value.has_name(name));
     let jobs = jobs.filter(|(name, _)| !is_chosen(name));
     libraries.into_iter().chain(jobs).collect()
 }
 
 /// The parameters that follow from the sizes of a component.
-pub(in crate::product) fn derived(sizes: &Sizes, meta: &Meta) -> Vec<Setting<ServerParameter>> {
+pub(in crate::product) fn derived_parameters(
+    sizes: &Sizes,
+    meta: &Meta,
+) -> Vec<Setting<ServerParameter>> {
     let parameters = sizes.parameters.iter().map(|own| {
         let (name, value) = (checked(own.key), checked(&own.value));
         Setting::new(ServerParameter { name, value }, meta.name.origin.clone())
@@ -299,7 +306,7 @@ pub(in crate::product) fn derived(sizes: &Sizes, meta: &Meta) -> Vec<Setting<Ser
 }
 
 /// The parameter that limits the WAL which a replication slot retains.
-pub(in crate::product) const SLOT_LIMIT: &str = "max_slot_wal_keep_size";
+pub(in crate::product) const SLOT_LIMIT_PARAMETER: &str = "max_slot_wal_keep_size";
 
 /// How much WAL is retained for an absent member, unless the disk's size or the author says otherwise.
 pub(in crate::product) const RETAINED_WAL: &str = "4GB";
@@ -311,15 +318,15 @@ pub(in crate::product) fn retained_wal(
     meta: &Meta,
     parameters: &[Setting<ServerParameter>],
 ) -> Option<String> {
-    let derived = derived(sizes, meta);
+    let derived = derived_parameters(sizes, meta);
     let mut all = derived.iter().chain(parameters);
-    let last = all.rfind(|set| set.value.is(name));
+    let last = all.rfind(|set| set.value.has_name(name));
     let value = last.map_or(RETAINED_WAL, |set| set.value.value.as_str());
     Some(parameters::find_any(name)?.size(value)?.to_string())
 }
 
 /// The parameters of a file with what the author chose: the shared ones, or all others.
-pub(in crate::product) fn chosen(
+pub(in crate::product) fn with_overrides(
     defaults: Node,
     parameters: &[Setting<ServerParameter>],
     shared: bool,
@@ -328,18 +335,21 @@ pub(in crate::product) fn chosen(
         return Node::empty_map();
     };
     let parameters = parameters.iter().map(|set| &set.value);
-    let parameters = parameters.filter(|parameter| !parameter.is(LIBRARIES));
+    let parameters = parameters.filter(|parameter| !parameter.has_name(PRELOAD_PARAMETER));
     for parameter in parameters.filter(|parameter| parameter.is_shared() == shared) {
-        match entries.iter_mut().find(|(name, _)| parameter.is(name)) {
-            Some((_, value)) => *value = parameter.node(),
-            None => entries.push((parameter.name.to_string().into(), parameter.node())),
+        match entries
+            .iter_mut()
+            .find(|(name, _)| parameter.has_name(name))
+        {
+            Some((_, value)) => *value = parameter.yaml_value(),
+            None => entries.push((parameter.name.to_string().into(), parameter.yaml_value())),
         }
     }
     Node::Map(entries)
 }
 
 /// A line of `postgresql.conf`.
-pub(in crate::product) fn line(name: &str, value: &str) -> String {
+pub(in crate::product) fn conf_line(name: &str, value: &str) -> String {
     let value = value.replace('\\', "\\\\").replace('\'', "''");
     format!("{name} = '{value}'")
 }
@@ -381,8 +391,8 @@ mod tests {
         let reports = SqlDatabase::new("reports").extension("pg_cron");
         let databases = [orders, reports].map(|own| Setting::new(own, Origin::caller()));
         let set = |parameters: &[Setting<ServerParameter>]| {
-            let all = for_extensions(&databases, parameters, false).into_iter();
-            let lines = all.map(|(name, value)| line(name, &value));
+            let all = extension_parameters(&databases, parameters, false).into_iter();
+            let lines = all.map(|(name, value)| conf_line(name, &value));
             lines.collect::<Vec<_>>().join("\n")
         };
         assert_eq!(
@@ -391,12 +401,15 @@ mod tests {
         );
         let own = [parameter("cron.use_background_workers", "off")];
         assert!(!set(&own).contains("workers"), "{}", set(&own));
-        assert!(for_extensions(&databases[..1], &[], false).is_empty());
+        assert!(extension_parameters(&databases[..1], &[], false).is_empty());
     }
 
     #[test]
     fn a_value_reaches_the_file_as_it_is() {
-        assert_eq!(line("search_path", r"a\b'c"), r"search_path = 'a\\b''c'");
+        assert_eq!(
+            conf_line("search_path", r"a\b'c"),
+            r"search_path = 'a\\b''c'"
+        );
         let defaults = crate::yaml::map([("work_mem", "8MB"), ("wal_compression", "lz4")]);
         let parameters = [
             parameter("WORK_MEM", "16MB"),
@@ -404,9 +417,9 @@ mod tests {
             parameter("effective_io_concurrency", "200"),
             parameter("max_worker_processes", "16"),
         ];
-        let chosen = chosen(defaults, &parameters, false).to_yaml();
+        let overrides = with_overrides(defaults, &parameters, false).to_yaml();
         assert_eq!(
-            chosen,
+            overrides,
             "work_mem: \"16MB\"\nwal_compression: lz4\nlog_file_mode: \"0640\"\neffective_io_concurrency: 200\n"
         );
     }

@@ -10,13 +10,13 @@ use crate::product::common::sizing::{HostShare, MinHostSize};
 use crate::product::postgres::common::ServerParameter;
 
 /// The sizes unless the description says more, and the most that a share takes of a developer's machine.
-const MEMORY: Size = Size::gib(2);
-const DISK: Size = Size::gib(20);
+const DEFAULT_MEMORY: Size = Size::gib(2);
+const DEFAULT_DISK: Size = Size::gib(20);
 const LOCAL_CORES: u32 = 4;
 
 /// The keys under which `explain` shows the two sizes from which most others follow.
-const OF_MEMORY: &[&str] = &["mem_limit"];
-const OF_DISK: &[&str] = &["disk"];
+const MEMORY_KEY: &[&str] = &["mem_limit"];
+const DISK_KEY: &[&str] = &["disk"];
 
 /// The options of a component that decide its sizes.
 #[derive(Clone, Copy, Debug)]
@@ -45,21 +45,21 @@ pub(in crate::product) struct Sizes {
     /// How many processes archive WAL, back up and restore at a time.
     pub(in crate::product) processes: u32,
     /// How long the checkpoint at a shutdown may take.
-    checkpoint: Duration,
+    checkpoint_timeout: Duration,
     /// Server parameters, without those that the author wrote.
     pub(in crate::product) parameters: Vec<DerivedValue>,
     others: Vec<DerivedValue>,
 }
 
 impl SizeOptions<'_> {
-    pub(in crate::product) fn follow_hosts(&self) -> bool {
+    pub(in crate::product) fn depends_on_hosts(&self) -> bool {
         self.memory_share.is_some() || self.disk.is_some() || self.disk_share.is_some()
     }
 
     /// Tells the plan what follows from the hosts.
     pub(in crate::product) fn describe(&self, site: &Site<'_>, members: &mut Workload) {
         let internal = &mut members.internal;
-        internal.derived = self.on(site).derived();
+        internal.derived_values = self.sizes_for(site).derived_values();
         let share = self
             .disk_share
             .filter(|_| self.disk.is_none() && site.is_production());
@@ -68,23 +68,23 @@ impl SizeOptions<'_> {
     }
 
     /// The sizes that rules judge: a developer's machine gets less, but never meets the load.
-    pub(in crate::product) fn in_production(&self, site: &Site<'_>) -> Sizes {
-        self.on(&Site {
+    pub(in crate::product) fn production_sizes(&self, site: &Site<'_>) -> Sizes {
+        self.sizes_for(&Site {
             platform: None,
             ..*site
         })
     }
 
-    pub(in crate::product) fn on(&self, site: &Site<'_>) -> Sizes {
+    pub(in crate::product) fn sizes_for(&self, site: &Site<'_>) -> Sizes {
         let mut sizes = Sizes {
-            memory: self.meta.memory_or(MEMORY),
+            memory: self.meta.memory_or(DEFAULT_MEMORY),
             is_reduced: false,
-            disk: DISK,
+            disk: DEFAULT_DISK,
             connections: self.meta.or_default(self.max_connections, "200"),
             shared_memory: Size::gib(1),
-            wal_queue: part(DISK, 4),
+            wal_queue: fraction_of(DEFAULT_DISK, 4),
             processes: 1,
-            checkpoint: Duration::secs(60),
+            checkpoint_timeout: Duration::secs(60),
             parameters: Vec::new(),
             others: Vec::new(),
         };
@@ -103,7 +103,7 @@ impl SizeOptions<'_> {
             self.apply_disk_share(&mut sizes, &hosts, site.is_production());
         }
         self.fit_shared_memory(&mut sizes);
-        let is_written = |key| self.parameters.iter().any(|set| set.value.is(key));
+        let is_written = |key| self.parameters.iter().any(|set| set.value.has_name(key));
         sizes.parameters.retain(|own| !is_written(own.key));
         sizes
     }
@@ -117,12 +117,15 @@ impl SizeOptions<'_> {
     ) {
         let (memory, mut why) = match &self.meta.memory {
             Some(set) => (set.value, "written with `.memory(…)`".to_owned()),
-            None => clamp_min(hosts.memory(&share.value), MEMORY),
+            None => clamp_min(hosts.memory(&share.value), DEFAULT_MEMORY),
         };
-        sizes.is_reduced = !is_production && self.meta.memory.is_none() && memory > MEMORY;
+        sizes.is_reduced = !is_production && self.meta.memory.is_none() && memory > DEFAULT_MEMORY;
         sizes.memory = memory;
         if sizes.is_reduced {
-            (sizes.memory, why) = (MEMORY, format!("{why}, but at most {MEMORY} here"));
+            (sizes.memory, why) = (
+                DEFAULT_MEMORY,
+                format!("{why}, but at most {DEFAULT_MEMORY} here"),
+            );
         }
         sizes.explain("mem_limit", sizes.memory, why, &[]);
         if self.max_connections.is_none() {
@@ -130,7 +133,7 @@ impl SizeOptions<'_> {
             let connections = u32::try_from(hundreds * 100).expect("at most 1000");
             sizes.connections = Setting::new(connections, share.origin.clone());
             let why = "100 for each full 3200MiB of the memory in production, from 200 to 1000";
-            sizes.explain("max_connections", connections, why, OF_MEMORY);
+            sizes.explain("max_connections", connections, why, MEMORY_KEY);
         }
     }
 
@@ -140,8 +143,11 @@ impl SizeOptions<'_> {
             (None, Some(share)) => clamp_min(hosts.disk(&share.value), MIN_DISK),
             (None, None) => return,
         };
-        if !is_production && disk > DISK {
-            (disk, why) = (DISK, format!("{why}, but at most {DISK} here"));
+        if !is_production && disk > DEFAULT_DISK {
+            (disk, why) = (
+                DEFAULT_DISK,
+                format!("{why}, but at most {DEFAULT_DISK} here"),
+            );
         }
         sizes.disk = disk;
         sizes.explain("disk", disk, why, &[]);
@@ -151,7 +157,7 @@ impl SizeOptions<'_> {
     /// A parallel index build keeps all of `maintenance_work_mem` there.
     fn fit_shared_memory(&self, sizes: &mut Sizes) {
         let mut configured = self.parameters.iter().map(|set| &set.value);
-        let configured = configured.rfind(|parameter| parameter.is("maintenance_work_mem"));
+        let configured = configured.rfind(|parameter| parameter.has_name("maintenance_work_mem"));
         let Some(size) = configured.and_then(ServerParameter::size) else {
             return;
         };
@@ -175,16 +181,16 @@ fn clamp_min((size, why): (Size, String), min: Size) -> (Size, String) {
 }
 
 impl Sizes {
-    pub(in crate::product) fn stop(&self) -> Stop {
+    pub(in crate::product) fn stop_policy(&self) -> Stop {
         Stop {
             signal: None,
-            grace: Duration::secs(self.checkpoint.as_secs().saturating_mul(2)),
-            needed: self.checkpoint,
+            grace: Duration::secs(self.checkpoint_timeout.as_secs().saturating_mul(2)),
+            needed: self.checkpoint_timeout,
         }
     }
 
     /// Every value that follows from the inventory.
-    pub(in crate::product) fn derived(&self) -> Vec<DerivedValue> {
+    pub(in crate::product) fn derived_values(&self) -> Vec<DerivedValue> {
         [&self.others[..], &self.parameters].concat()
     }
 
@@ -199,14 +205,14 @@ impl Sizes {
     }
 
     /// Sets a parameter to the `divisor`-th part of the memory or the disk, within bounds in MiB.
-    fn set_part(
+    fn set_fraction(
         &mut self,
         key: &'static str,
         of: &'static [&'static str],
         divisor: u64,
         [min, max]: [u64; 2],
     ) {
-        let (whole, name) = match of == OF_DISK {
+        let (whole, name) = match of == DISK_KEY {
             true => (self.disk, "disk"),
             false => (self.memory, "memory"),
         };
@@ -220,22 +226,27 @@ impl Sizes {
     fn tune_memory(&mut self) {
         // Each connection may sort three times at once, in what the shared buffers leave.
         let sorts = u64::from(self.connections.value.max(1)) * 4;
-        self.set_part("work_mem", OF_MEMORY, sorts, [8, 256]);
-        self.set_part("maintenance_work_mem", OF_MEMORY, 16, [64, 2048]);
-        self.set_part("autovacuum_work_mem", OF_MEMORY, 64, [64, 1024]);
-        let quarter = part(self.memory, 4);
+        self.set_fraction("work_mem", MEMORY_KEY, sorts, [8, 256]);
+        self.set_fraction("maintenance_work_mem", MEMORY_KEY, 16, [64, 2048]);
+        self.set_fraction("autovacuum_work_mem", MEMORY_KEY, 64, [64, 1024]);
+        let quarter = fraction_of(self.memory, 4);
         self.shared_memory = quarter.max(self.shared_memory);
         let why = "a quarter of the memory, and at least 1GiB";
-        self.explain("shm_size", self.shared_memory, why, OF_MEMORY);
+        self.explain("shm_size", self.shared_memory, why, MEMORY_KEY);
         let why = "a quarter of the memory, unless `.shared_buffers(…)` is written";
-        self.explain("shared_buffers", quarter, why, OF_MEMORY);
+        self.explain("shared_buffers", quarter, why, MEMORY_KEY);
         let cache = quarter.saturating_mul(3);
         let why = "three quarters of the memory";
-        self.explain("effective_cache_size", cache, why, OF_MEMORY);
+        self.explain("effective_cache_size", cache, why, MEMORY_KEY);
         let seconds = quarter.bytes() / Size::mib(100).bytes();
-        self.checkpoint = Duration::secs(seconds.clamp(60, 600));
+        self.checkpoint_timeout = Duration::secs(seconds.clamp(60, 600));
         let why = "twice the time to write the shared buffers at 100MiB a second, from 2m to 20m";
-        self.explain("stop_grace_period", self.stop().grace, why, OF_MEMORY);
+        self.explain(
+            "stop_grace_period",
+            self.stop_policy().grace,
+            why,
+            MEMORY_KEY,
+        );
     }
 
     fn tune_processes(&mut self, cores: u32) {
@@ -290,16 +301,16 @@ impl Sizes {
     }
 
     fn tune_wal(&mut self) {
-        self.set_part("max_wal_size", OF_DISK, 5, [256, 32 << 10]);
-        self.set_part("min_wal_size", OF_DISK, 20, [80, 8 << 10]);
-        self.set_part("max_slot_wal_keep_size", OF_DISK, 5, [256, 1 << 20]);
-        self.wal_queue = part(self.disk, 4);
+        self.set_fraction("max_wal_size", DISK_KEY, 5, [256, 32 << 10]);
+        self.set_fraction("min_wal_size", DISK_KEY, 20, [80, 8 << 10]);
+        self.set_fraction("max_slot_wal_keep_size", DISK_KEY, 5, [256, 1 << 20]);
+        self.wal_queue = fraction_of(self.disk, 4);
         let why = "a quarter of the disk";
-        self.explain("archive-push-queue-max", self.wal_queue, why, OF_DISK);
+        self.explain("archive-push-queue-max", self.wal_queue, why, DISK_KEY);
     }
 }
 
 /// In whole MiB, which all programs can read.
-fn part(total: Size, divisor: u64) -> Size {
+fn fraction_of(total: Size, divisor: u64) -> Size {
     Size::of_bytes(total.bytes() / divisor).in_whole_mib()
 }

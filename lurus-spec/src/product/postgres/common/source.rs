@@ -36,21 +36,21 @@ impl Source<'_> {
 
 impl SourceUrl {
     pub(in crate::product) fn parts(&self) -> Source<'_> {
-        read(self.as_str()).expect("it was read when it was accepted")
+        parse_url(self.as_str()).expect("it was read when it was accepted")
     }
 }
 
 fn check_url(text: &str) -> Result<(), LiteralError> {
     let refusal = |why| LiteralError::not_a("the URL of a source", text, why);
-    read(text).map(drop).map_err(refusal)
+    parse_url(text).map(drop).map_err(refusal)
 }
 
-fn read(text: &str) -> Result<Source<'_>, &'static str> {
-    const FORM: &str = "write it as in `postgresql://mover@old.example.com:5432/shop`";
+fn parse_url(text: &str) -> Result<Source<'_>, &'static str> {
+    const URL_FORMAT_HELP: &str = "write it as in `postgresql://mover@old.example.com:5432/shop`";
     let Some(("postgresql" | "postgres", rest)) = text.split_once("://") else {
-        return Err(FORM);
+        return Err(URL_FORMAT_HELP);
     };
-    let (user, rest) = rest.rsplit_once('@').ok_or(FORM)?;
+    let (user, rest) = rest.rsplit_once('@').ok_or(URL_FORMAT_HELP)?;
     if user.contains(':') {
         return Err("leave the password out: `cargo xtask secrets` says where to enter it");
     }
@@ -63,17 +63,17 @@ fn read(text: &str) -> Result<Source<'_>, &'static str> {
             "the only parameter is `sslmode`, as `verify-full`, `require` or `disable`; `.source_ca(…)` takes the CA",
         );
     }
-    let (address, database) = rest.split_once('/').ok_or(FORM)?;
+    let (address, database) = rest.split_once('/').ok_or(URL_FORMAT_HELP)?;
     let (host, port) = address.split_once(':').unwrap_or((address, "5432"));
     let fits = |c: char| c.is_ascii_alphanumeric() || "_-.@".contains(c);
     let is_name = |name: &str| !name.is_empty() && name.chars().all(fits);
     if !is_name(user) || !is_name(database) {
-        return Err(FORM);
+        return Err(URL_FORMAT_HELP);
     }
     Ok(Source {
         user,
-        host: host.parse().or(Err(FORM))?,
-        port: port.parse().or(Err(FORM))?,
+        host: host.parse().or(Err(URL_FORMAT_HELP))?,
+        port: port.parse().or(Err(URL_FORMAT_HELP))?,
         database,
         ssl_mode,
     })
@@ -96,7 +96,8 @@ mod tests {
 
     #[test]
     fn a_url_has_a_role_a_host_and_a_database_and_nothing_else() {
-        let source = read("postgres://me@corp@10.0.9.5:6432/postgres?sslmode=disable").unwrap();
+        let source =
+            parse_url("postgres://me@corp@10.0.9.5:6432/postgres?sslmode=disable").unwrap();
         assert_eq!((source.user, source.database), ("me@corp", "postgres"));
         assert_eq!((source.port.get(), source.is_encrypted()), (6432, false));
         for (text, why) in [
@@ -108,7 +109,7 @@ mod tests {
             ("postgresql://me:p@ss@old/shop", "leave the password out"),
             ("postgresql://me@old/shop?password=x", "the only parameter"),
         ] {
-            assert!(read(text).unwrap_err().starts_with(why), "{text}");
+            assert!(parse_url(text).unwrap_err().starts_with(why), "{text}");
         }
     }
 }

@@ -6,9 +6,13 @@ use crate::fixture::{NODES, cluster, file, plan, target};
 use crate::literal::Name;
 use crate::plan::checked;
 use crate::product::haproxy::HaProxy;
-use crate::product::postgres::common::scripts::{ClusterSql, DatabaseSql, Member, RoleLogin};
-use crate::product::postgres::common::server::Lookup;
-use crate::product::postgres::common::{Postgres as _, SqlName, SqlUser, archive, in_sql};
+use crate::product::postgres::common::scripts::{
+    ClusterSql, DatabaseSql, MemberScriptValues, RoleLogin,
+};
+use crate::product::postgres::common::server::UserLookupValues;
+use crate::product::postgres::common::{
+    Postgres as _, SqlName, SqlUser, archive, quote_identifier,
+};
 use crate::product::postgres::streaming::Streaming;
 use crate::template::check_against;
 
@@ -27,19 +31,19 @@ pub(in crate::product) fn resolved(
 
 #[test]
 fn the_templates_read_what_they_are_given() {
-    let of_member = Member {
+    let of_member = MemberScriptValues {
         logins: vec![RoleLogin::default()],
-        ..Member::default()
+        ..MemberScriptValues::default()
     };
     let mut errors = check_against(include_str!("files/member.sh.hbs"), &of_member);
-    let lookup = Lookup::default();
+    let lookup = UserLookupValues::default();
     errors.extend(check_against(include_str!("user_lookup.sql.hbs"), &lookup));
     let in_cluster = include_str!("files/cluster.sql.hbs");
     errors.extend(check_against(in_cluster, &ClusterSql::default()));
     let in_database = include_str!("files/database.sql.hbs");
     errors.extend(check_against(in_database, &DatabaseSql::default()));
     let member = include_str!("archive/member.conf.hbs");
-    errors.extend(check_against(member, &archive::Member::default()));
+    errors.extend(check_against(member, &archive::MemberConfValues::default()));
     assert!(errors.is_empty(), "{errors:?}");
 }
 
@@ -105,7 +109,7 @@ fn each_member_is_asked_about_itself() {
     let mut cluster = cluster();
     cluster.add(Streaming::new("pg").on(NODES).database("orders"));
     let plan = plan(&cluster, "hosts");
-    let comparisons = &plan.comparisons[&checked::<Name>("pg")];
+    let comparisons = &plan.drift_checks[&checked::<Name>("pg")];
     for member in ["pg-1", "pg-2", "pg-3"] {
         let script = ["sh", "/etc/postgresql/own.sh", member];
         let mut comparison_query = comparisons
@@ -187,7 +191,7 @@ fn a_statement_has_quotes_where_sql_needs_them() {
         ("table", "\"table\""),
         ("tables", "tables"),
     ] {
-        assert_eq!(in_sql(name), quoted);
+        assert_eq!(quote_identifier(name), quoted);
     }
 }
 
@@ -233,14 +237,14 @@ fn names_as_they_exist_reach_every_file() {
         "{described}"
     );
     assert!(described.contains("\"replication\": true"), "{described}");
-    let said = |value| resolved(&cluster, "hosts", "haproxy", &value);
-    let anna = said(pg.primary().user("Anna.Smith").dsn("my-app"));
+    let resolve = |value| resolved(&cluster, "hosts", "haproxy", &value);
+    let anna = resolve(pg.primary().user("Anna.Smith").dsn("my-app"));
     let password = "<Secret(SecretName(\"pg-user-anna-smith-password\"))>";
     assert!(
         anna.starts_with(&format!("postgresql://Anna.Smith:{password}@")),
         "{anna}"
     );
-    let web = said(pg.primary().dsn("my-app"));
+    let web = resolve(pg.primary().dsn("my-app"));
     assert!(web.starts_with("postgresql://web%40shop:"), "{web}");
     assert!(web.ends_with("/my-app?sslmode=disable"), "{web}");
 }

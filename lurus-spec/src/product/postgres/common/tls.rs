@@ -11,7 +11,7 @@ use crate::plan::{
 const SCRIPT: &str = "tls.sh";
 
 /// Who is connected over the network without TLS.
-const PLAINTEXT_CLIENTS: &str = "SELECT DISTINCT format('%s as %s %s', host(client_addr), usename, application_name) \
+const PLAINTEXT_CLIENTS_QUERY: &str = "SELECT DISTINCT format('%s as %s %s', host(client_addr), usename, application_name) \
                      FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE NOT ssl AND client_addr IS NOT NULL";
 
 /// The parameters of a server in this state.
@@ -24,10 +24,13 @@ pub(in crate::product) fn settings(state: Encryption) -> Vec<(&'static str, &'st
     all.into_iter().filter(|_| state.is_served()).collect()
 }
 
-/// How a client protects its connection, as parameters of libpq with `between` between them.
-pub(in crate::product) fn parameters(transport: &Transport, between: char) -> String {
-    match transport.is_of_cluster() {
-        true => format!("sslmode=verify-full{between}sslrootcert={}", Tls::AUTHORITY),
+/// How a client protects its connection, as parameters of libpq with `separator` between them.
+pub(in crate::product) fn parameters(transport: &Transport, separator: char) -> String {
+    match transport.uses_cluster_ca() {
+        true => format!(
+            "sslmode=verify-full{separator}sslrootcert={}",
+            Tls::AUTHORITY
+        ),
         false => "sslmode=disable".to_owned(),
     }
 }
@@ -41,7 +44,10 @@ pub(in crate::product) fn connection_type(state: Encryption) -> &'static str {
 }
 
 /// The servers with their certificates. The first folder of their files gets the script.
-pub(in crate::product) fn served(mut servers: Workload, lowering: &Lowering<'_>) -> Workload {
+pub(in crate::product) fn with_certificates(
+    mut servers: Workload,
+    lowering: &Lowering<'_>,
+) -> Workload {
     if !lowering.site.encryption(&servers.component).is_served() {
         return servers;
     }
@@ -51,12 +57,16 @@ pub(in crate::product) fn served(mut servers: Workload, lowering: &Lowering<'_>)
     folder
         .files
         .push(ConfigFile::new(SCRIPT, body, Cost::Nothing));
-    let reload = format!("sh -c '{}'", lowering.kill("HUP"));
+    let reload = format!("sh -c '{}'", lowering.kill_command("HUP"));
     let renewal = Cost::Reload(format!("sh {script} {reload}"));
     servers.tls = lowering
         .certified(&servers.name, renewal, Cost::Reload(reload))
-        .map(|tls| tls.also_on(super::SQL, Handshake::StartTls("postgres")));
-    if let Some(serves) = servers.tls.as_mut().and_then(|tls| tls.serves.as_mut()) {
+        .map(|tls| tls.with_extra_port(super::SQL, Handshake::StartTls("postgres")));
+    if let Some(serves) = servers
+        .tls
+        .as_mut()
+        .and_then(|tls| tls.server_certificate.as_mut())
+    {
         // HAProxy cannot compare addresses with a certificate, so its checks ask for this name.
         serves.names.push(servers.name.to_string());
     }
@@ -65,12 +75,22 @@ pub(in crate::product) fn served(mut servers: Workload, lowering: &Lowering<'_>)
 }
 
 /// Members change alone, and each of these groups knows its plain clients.
-pub(in crate::product) fn encrypted(groups: &[Name], lowering: &Lowering<'_>) -> EncryptionState {
+pub(in crate::product) fn encryption_state(
+    groups: &[Name],
+    lowering: &Lowering<'_>,
+) -> EncryptionState {
     let members = groups.iter().flat_map(|group| lowering.members(group));
-    let ask = ["psql", "-XAt", "-d", "postgres", "-c", PLAINTEXT_CLIENTS];
+    let query_command = [
+        "psql",
+        "-XAt",
+        "-d",
+        "postgres",
+        "-c",
+        PLAINTEXT_CLIENTS_QUERY,
+    ];
     EncryptionState {
         plaintext_clients: members
-            .map(|one| MemberCommand::new(&one.name, ask))
+            .map(|one| MemberCommand::new(&one.name, query_command))
             .collect(),
         ..EncryptionState::default()
     }

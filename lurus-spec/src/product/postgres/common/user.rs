@@ -5,7 +5,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use crate::component::ticked;
+use crate::component::backticked;
 use crate::literal::{Input, Literal, LiteralError, literal};
 use crate::model::leaves::{Leaves, Nested};
 use crate::model::{Refused, Setting, accept, accept_corrected};
@@ -56,7 +56,7 @@ fn check_day(text: &str) -> Result<(), LiteralError> {
 }
 
 /// The predefined roles that every supported version has, without those that reach the server's files, and so its superuser.
-const PREDEFINED: [&str; 7] = [
+const PREDEFINED_ROLES: [&str; 7] = [
     "pg_monitor",
     "pg_read_all_data",
     "pg_read_all_settings",
@@ -92,7 +92,7 @@ pub struct SqlUser {
     pub(in crate::product) writes: Vec<Setting<SqlName>>,
     pub(in crate::product) schemas: Vec<SchemaPrivileges>,
     pub(in crate::product) member_of: Vec<Setting<SqlName>>,
-    /// Those of [`PREDEFINED`] that it is a member of.
+    /// Those of [`PREDEFINED_ROLES`] that it is a member of.
     pub(in crate::product) predefined: Vec<&'static str>,
     pub(in crate::product) connections: Option<u32>,
     pub(in crate::product) until: Option<Day>,
@@ -237,13 +237,16 @@ impl SqlUser {
         if let Input::Refused(refusal) = &mut group
             && refusal.text.starts_with("pg_")
         {
-            if let Some(role) = PREDEFINED.into_iter().find(|role| *role == refusal.text) {
+            if let Some(role) = PREDEFINED_ROLES
+                .into_iter()
+                .find(|role| *role == refusal.text)
+            {
                 self.predefined.push(role);
                 return self;
             }
             refusal.why = format!(
                 "of the predefined roles, Lurus grants {}",
-                ticked(PREDEFINED)
+                backticked(PREDEFINED_ROLES)
             );
         }
         let group = accept(&mut self.refused, "member_of", group, origin.clone());
@@ -376,7 +379,7 @@ impl Nested for SqlUser {
 }
 
 /// The texts that setters of databases and users rejected.
-pub(in crate::product) fn refused<'a>(
+pub(in crate::product) fn rejected_inputs<'a>(
     databases: &'a [Setting<SqlDatabase>],
     users: &'a [Setting<SqlUser>],
 ) -> impl Iterator<Item = &'a Refused> {
@@ -392,8 +395,8 @@ mod tests {
     fn a_right_may_be_one_in_a_single_schema() {
         let anna = SqlUser::new("anna").reads("orders");
         let anna = anna.writes_schema("orders", "reports");
-        let said = "anna (reads orders, writes schema reports of orders)";
-        assert_eq!(anna.to_string(), said);
+        let expected = "anna (reads orders, writes schema reports of orders)";
+        assert_eq!(anna.to_string(), expected);
         // Every database has this one.
         assert!(anna.reads_schema("orders", "public").refused.is_empty());
         for bad in ["", "a,b", "a b", "pg_catalog", "pooler"] {

@@ -30,9 +30,9 @@ fn check_no_placement(view: &View<'_>, report: &mut Report) {
                     .help("add `.host(\"…\")` with the host name that its provider gives"),
             );
         }
-        let mut said = meta.settings();
-        said.retain(|set| set.option != "stack");
-        for SettingRecord { option, origin, .. } in said {
+        let mut settings = meta.settings();
+        settings.retain(|set| set.option != "stack");
+        for SettingRecord { option, origin, .. } in settings {
             report.push(
                 NO_PLACEMENT
                     .error(format!(

@@ -18,7 +18,8 @@ use crate::localization::Words;
 use crate::model::{Meta, Setting};
 use crate::plan::{ExternalServer, Procedure, Workload, runbook};
 use crate::product::postgres::common::{
-    Contents, FOR_MONITORING, HaMode, Postgres, REPLICA, SQL, Server, SqlDatabase, SqlName, SqlUser,
+    Contents, HaMode, MONITORING_CONNECTIONS, Postgres, REPLICA, SQL, Server, SqlDatabase, SqlName,
+    SqlUser,
 };
 
 pub(super) use check::NO_PLACEMENT;
@@ -116,7 +117,7 @@ impl ManagedPostgres {
     }
 
     /// Where to get the password of a role.
-    fn password_from(&self, role: &SqlName) -> Words {
+    fn password_source(&self, role: &SqlName) -> Words {
         let host = self.host.as_ref();
         let host = host.map_or("the service", |set| set.value.as_str());
         Words::new(
@@ -142,12 +143,12 @@ impl Component for ManagedPostgres {
     fn declare(&self, site: &Site<'_>) -> Declaration {
         let meta = &self.meta;
         let connections = self.max_connections_or_default().value;
-        let free = connections.saturating_sub(FOR_MONITORING);
+        let free = connections.saturating_sub(MONITORING_CONNECTIONS);
         let remote =
             |set: &Option<Setting<DomainName>>| set.as_ref().map(|set| self.remote(&set.value));
         let (writes, reads) = (remote(&self.host), remote(&self.read_host));
         let contents = self.contents();
-        let others = contents.others().map(|user| &user.name);
+        let others = contents.other_users().map(|user| &user.name);
         let roles = others.chain([&contents.role]);
         let endpoints = contents.endpoints(free, site).into_iter();
         let endpoints = endpoints.filter_map(|of_members| {
@@ -174,10 +175,10 @@ impl Component for ManagedPostgres {
                 ),
             )]
             .into_iter()
-            .chain(contents.secrets_of_others())
+            .chain(contents.other_user_secrets())
             .collect(),
             given: roles
-                .map(|role| (contents.password(role), self.password_from(role)))
+                .map(|role| (contents.password(role), self.password_source(role)))
                 .collect(),
             ..Declaration::default()
         }
@@ -205,7 +206,7 @@ fn operations(managed: &ManagedPostgres, lowering: &Lowering<'_>) -> Vec<Procedu
         .map(|member| member.name.clone())
         .collect();
     // A cluster without backups of its own has no chapter about them.
-    let mut others = lowering.site.described.components.iter();
+    let mut others = lowering.site.description.components.iter();
     let data = json!({
         "host": host,
         "port": managed.remote(host).port,

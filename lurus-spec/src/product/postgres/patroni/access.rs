@@ -21,10 +21,10 @@ addresses, or with `trust`, admits everyone who reaches the port. Only `.open_to
 The compiler computes the list from the declared connections. This rule reads the finished list from the plan and checks
 it independently. If the rule fails, the compiler has a bug: please report it.",
     source: "PostgreSQL 16, pg_hba.conf; seen: Patroni 3.2.0 without a line for 127.0.0.1 fails to bootstrap",
-    check: Check::Planned(access),
+    check: Check::Planned(check_access),
 };
 
-fn access(plan: &Plan, report: &mut Report) {
+fn check_access(plan: &Plan, report: &mut Report) {
     for workload in &plan.workloads {
         let Some(list) = access_list(workload) else {
             continue;
@@ -81,7 +81,7 @@ fn errors(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
     let mut errors = Vec::new();
     let mut lines = Vec::new();
     for text in texts {
-        match Line::read(text) {
+        match HbaLine::parse(text) {
             Some(line) => lines.push(line),
             None => errors.push(format!("has an invalid line: `{text}`")),
         }
@@ -92,7 +92,7 @@ fn errors(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
             matches!(opening.from, ExternalClients::Network(network) if network.prefix() == 0);
         is_all && opening.group == workload.name && opening.port == SQL
     });
-    let open = |line: &&Line<'_>| {
+    let open = |line: &&HbaLine<'_>| {
         let source = line.source.parse::<Cidr>();
         let is_meant =
             is_public && !matches!(line.role, "all" | "postgres" | "replicator" | "rewind");
@@ -103,7 +103,7 @@ fn errors(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
     let open = lines.iter().filter(open);
     errors.extend(open.map(|line| format!("admits everyone as `{}`", line.role)));
     for (databases, role) in [("all", "postgres"), ("replication", "replicator")] {
-        let own = |line: &Line<'_>| {
+        let own = |line: &HbaLine<'_>| {
             matches!(line.kind, "host" | "hostssl")
                 && line.databases == databases
                 && line.role == role
@@ -115,7 +115,7 @@ fn errors(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
     }
     // A host may connect from any of its addresses, and only the target knows which one. On a network of its own, a
     // member may also connect from any address of that network.
-    let from = |member: &Member, line: &Line<'_>| {
+    let from = |member: &Member, line: &HbaLine<'_>| {
         let Ok(source) = line.source.parse::<Cidr>() else {
             return false;
         };
@@ -135,7 +135,7 @@ fn errors(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
     };
     for member in &workload.members {
         for role in ["replicator", "rewind"] {
-            let admits = |line: &Line<'_>| line.role == role && from(member, line);
+            let admits = |line: &HbaLine<'_>| line.role == role && from(member, line);
             if !lines.iter().any(admits) {
                 errors.push(format!("refuses `{role}` from `{}`", member.name));
             }
@@ -149,7 +149,7 @@ fn errors(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
         .flat_map(|client| &client.members);
     lines.retain(|line| !matches!(line.role, "postgres" | "replicator" | "rewind"));
     // A large cluster has a line for each of its many clients.
-    let by_source: BTreeMap<&str, &Line<'_>> =
+    let by_source: BTreeMap<&str, &HbaLine<'_>> =
         lines.iter().map(|line| (line.source, line)).collect();
     for client in clients {
         let own = by_source.get(format!("{}/32", client.address).as_str());
@@ -162,7 +162,7 @@ fn errors(plan: &Plan, workload: &Workload, texts: &[&str]) -> Vec<String> {
 }
 
 /// One line of the access list, as PostgreSQL reads it.
-struct Line<'a> {
+struct HbaLine<'a> {
     kind: &'a str,
     databases: &'a str,
     role: &'a str,
@@ -171,8 +171,8 @@ struct Line<'a> {
     method: &'a str,
 }
 
-impl<'a> Line<'a> {
-    fn read(text: &'a str) -> Option<Self> {
+impl<'a> HbaLine<'a> {
+    fn parse(text: &'a str) -> Option<Self> {
         let mut fields: Vec<&str> = text.split_whitespace().collect();
         // A line for the local socket has no source.
         if fields.len() == 4 && fields[0] == "local" {

@@ -10,9 +10,9 @@ use crate::product::postgres::patroni::Patroni;
 use crate::product::postgres::patroni::shared_settings::MOUNT;
 
 /// The comparisons for one group of members.
-pub(in crate::product) fn comparisons(group: &Name, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+pub(in crate::product) fn drift_checks(group: &Name, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
     let members = lowering.members(group).iter();
-    scripts::comparisons(
+    scripts::drift_checks(
         Words::new(
             "roles, databases and settings of PostgreSQL",
             "PostgreSQL 的角色、数据库与设置",
@@ -23,12 +23,12 @@ pub(in crate::product) fn comparisons(group: &Name, lowering: &Lowering<'_>) -> 
 }
 
 /// The members of these groups, whose passwords change together.
-pub(in crate::product) fn servers(groups: &[Name], lowering: &Lowering<'_>) -> Servers {
+pub(in crate::product) fn rotation_servers(groups: &[Name], lowering: &Lowering<'_>) -> Servers {
     let members = groups.iter().flat_map(|group| lowering.members(group));
     Servers {
         members: members.map(|member| member.name.clone()).collect(),
         mount: MOUNT,
-        pause: Words::new(
+        client_impact: Words::new(
             "When the primary is recreated, another member takes over: direct connections to it are dropped, and writes pause for 3 to 10 seconds.",
             "重建主库时由其他成员接管：到主库的连接会断开，写入中断 3 到 10 秒。",
         ),
@@ -40,21 +40,24 @@ pub(in crate::product) fn rotations(
     groups: &[Name],
     lowering: &Lowering<'_>,
 ) -> Vec<Rotation> {
-    let servers = servers(groups, lowering);
+    let servers = rotation_servers(groups, lowering);
     let secret = |suffix| patroni.meta.secret(suffix);
     let rest = Words::new(
         "Until all members have the new one, they reject each other's API calls, and a primary that loses the election store is demoted.",
         "在所有成员换用新口令之前，成员之间的命令会被拒绝；此时若选主所用的存储不可达，主库无法保持身份。",
     );
-    let own = [
+    let internal_rotations = [
         servers.internal_rotation(secret("superuser-password"), "PATRONI_SUPERUSER_PASSWORD"),
         servers.internal_rotation(
             secret("replication-password"),
             "PATRONI_REPLICATION_PASSWORD",
         ),
         servers.internal_rotation(secret("rewind-password"), "PATRONI_REWIND_PASSWORD"),
-        servers.read_at_start(secret("rest-password"), &rest),
+        servers.restart_rotation(secret("rest-password"), &rest),
     ];
-    let of_contents = servers.of_contents(&patroni.contents(), lowering);
-    of_contents.into_iter().chain(own).collect()
+    let login_rotations = servers.login_rotations(&patroni.contents(), lowering);
+    login_rotations
+        .into_iter()
+        .chain(internal_rotations)
+        .collect()
 }

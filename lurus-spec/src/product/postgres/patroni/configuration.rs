@@ -6,7 +6,7 @@ use crate::component::{Lowering, Site, Transport};
 use crate::literal::{Cidr, Duration, Name, Size};
 use crate::model::Encryption;
 use crate::plan::{Symbol, Tls};
-use crate::product::postgres::common::image::installed;
+use crate::product::postgres::common::image::patroni_release;
 use crate::product::postgres::common::{REST, SQL, archive, settings, tls};
 use crate::product::postgres::patroni::shared_settings::MOUNT;
 use crate::product::postgres::patroni::{EtcdCa, Patroni, Servers, major, slots};
@@ -17,12 +17,12 @@ pub(super) const FILE: &str = "patroni.yml";
 pub(super) const PATH: &str = "/etc/patroni/patroni.yml";
 
 /// Any other exit code than 0 cancels the promotion. Lost commits are worse than an outage, and a timeline that may be taken twice is not.
-const BEFORE_PROMOTION: &str = "sh -c '. /etc/patroni/member.sh; ! is_behind || exit 1; reserve_timeline || echo the timeline could not be reserved'";
+const PRE_PROMOTE_HOOK: &str = "sh -c '. /etc/patroni/member.sh; ! is_behind || exit 1; reserve_timeline || echo the timeline could not be reserved'";
 
 /// The label value of the member that holds the lock of its group.
 const PRIMARY_LABEL: &str = "primary";
 /// The label value of a member that follows the primary.
-pub(super) const FOLLOWS: &str = "replica";
+pub(super) const REPLICA_LABEL: &str = "replica";
 
 /// Whether this release keeps the replication slot of an absent member (`member_slots_ttl`). Older releases drop the
 /// slot as soon as the member's key expires.
@@ -32,15 +32,15 @@ pub(in crate::product) fn supports_slot_ttl(version: &[u64]) -> bool {
 
 /// Whether this release has quorum commit.
 pub(super) fn supports_quorum(servers: &Servers<'_>, site: &Site<'_>) -> bool {
-    installed(&servers.patroni.meta, servers.base, site)[..] >= [4][..]
+    patroni_release(&servers.patroni.meta, servers.base, site)[..] >= [4][..]
 }
 
 /// How many standbys confirm each commit under quorum commit; `None` if one chosen standby does. With the primary they are a majority, so a
 /// failover survives as many lost members as an election.
-pub(super) fn quorum(servers: &Servers<'_>, site: &Site<'_>) -> Option<usize> {
+pub(super) fn quorum_size(servers: &Servers<'_>, site: &Site<'_>) -> Option<usize> {
     let (patroni, members) = (servers.patroni, servers.patroni.meta.hosts().len());
     let is_known = supports_quorum(servers, site);
-    (patroni.is_synchronous() && is_known && members > 2 && servers.share.is_none())
+    (patroni.is_synchronous() && is_known && members > 2 && servers.citus_group.is_none())
         .then_some(members / 2)
 }
 
@@ -51,10 +51,10 @@ const SLOT_TTL: Duration = Duration::secs(24 * 60 * 60);
 /// How much WAL the primary retains for an absent member, for the runbook; `None` without a limit.
 pub(super) fn retained_wal(patroni: &Patroni, version: &[u64], site: &Site<'_>) -> Option<String> {
     let name = match supports_slot_ttl(version) {
-        true => settings::SLOT_LIMIT,
+        true => settings::SLOT_LIMIT_PARAMETER,
         false => "wal_keep_size",
     };
-    let sizes = patroni.sizes().on(site);
+    let sizes = patroni.sizes().sizes_for(site);
     settings::retained_wal(name, &sizes, &patroni.meta, &patroni.parameters)
 }
 
@@ -84,8 +84,8 @@ pub(super) fn configuration(
     let sources = servers.node_sources(REST, lowering);
     allowed.extend(sources.iter().map(Cidr::to_string));
     let state = patroni.encryption(&lowering.site);
-    let of_store = patroni.encryption_of_store(&lowering.site);
-    let used = |value: &'static str| state.is_used().then_some(value);
+    let of_store = patroni.store_encryption(&lowering.site);
+    let used = |value: &'static str| state.clients_use_tls().then_some(value);
     let ca = match patroni.etcd_ca {
         Some(_) => format!("{MOUNT}/{}", EtcdCa::FILE),
         None => Tls::AUTHORITY.to_owned(),
@@ -93,7 +93,7 @@ pub(super) fn configuration(
     // After the first contact, Patroni uses the addresses that etcd names, so it trusts the authority a step before it is told to.
     let store = store.map(|hosts| {
         map([("hosts", seq(hosts))])
-            .with_some("protocol", of_store.is_used().then_some("https"))
+            .with_some("protocol", of_store.clients_use_tls().then_some("https"))
             .with_some("cacert", of_store.is_served().then_some(ca))
     });
     // A member verifies its peers only if it has a client certificate. But then its plain HTTP requests fail (Patroni passes
@@ -128,13 +128,13 @@ pub(super) fn configuration(
         .with_some("ctl", state.is_served().then_some(as_client))
         .with_some("etcd3", store);
     let configuration = match platform {
-        Some((store, told)) => configuration.with(store, told),
+        Some((store, settings_map)) => configuration.with(store, settings_map),
         None => configuration,
     };
     configuration
         .with_some(
             "citus",
-            servers.share.as_ref().map(|share| {
+            servers.citus_group.as_ref().map(|share| {
                 map([
                     ("group", share.number.into()),
                     ("database", Node::str(share.database.as_str())),
@@ -149,12 +149,15 @@ pub(super) fn configuration(
                 ("connect_address", member_address(&Symbol::OwnAddress, SQL)),
                 ("data_dir", "/var/lib/postgresql/data/pgdata".to_owned()),
             ])
-            .with_some("bin_dir", programs(servers, &lowering.site))
+            .with_some("bin_dir", bin_dir(servers, &lowering.site))
             .with("pgpass", "/tmp/pgpass")
             // Without a password: whoever changed that of the administrator would be left without a primary.
             .with("use_unix_socket", true)
             // It would ask for `localhost`, which is not in the certificate.
-            .with_some("use_unix_socket_repl", state.is_used().then_some(true))
+            .with_some(
+                "use_unix_socket_repl",
+                state.clients_use_tls().then_some(true),
+            )
             .with(
                 "authentication",
                 map([
@@ -168,9 +171,9 @@ pub(super) fn configuration(
                 // Without this, a new member waits for a checkpoint that is spread over minutes.
                 seq([map([("checkpoint", "fast")]), map([("max-rate", "100M")])]),
             )
-            .with("pre_promote", BEFORE_PROMOTION)
+            .with("pre_promote", PRE_PROMOTE_HOOK)
             .with("parameters", parameters(servers, &lowering.site))
-            .with("pg_hba", seq(access(servers, lowering))),
+            .with("pg_hba", seq(hba_lines(servers, lowering))),
         )
         .with("watchdog", map([("mode", "off")]))
         .with_some("tags", tags)
@@ -178,7 +181,7 @@ pub(super) fn configuration(
 
 /// Patroni's settings for a platform that provides elections, with the name of their section. The primary's address
 /// follows the lock, and replicas are found by their label.
-pub(super) fn platform(
+pub(super) fn platform_settings(
     servers: &Servers<'_>,
     lowering: &Lowering<'_>,
 ) -> Option<(&'static str, Node)> {
@@ -189,20 +192,20 @@ pub(super) fn platform(
     let first = lowering.members(servers.group).first();
     let port = first.and_then(|member| member.port(SQL))?;
     let port = map([("name", Node::str(SQL)), ("port", port.get().into())]);
-    let told = map([
-        ("namespace", Node::str(elections.space)),
-        ("labels", map(elections.marks)),
-        ("scope_label", Node::str(elections.scope_mark)),
-        ("role_label", Node::str(elections.role_mark)),
+    let settings_map = map([
+        ("namespace", Node::str(elections.namespace)),
+        ("labels", map(elections.labels)),
+        ("scope_label", Node::str(elections.scope_label)),
+        ("role_label", Node::str(elections.role_label)),
         ("leader_label_value", Node::str(PRIMARY_LABEL)),
         ("standby_leader_label_value", Node::str(PRIMARY_LABEL)),
-        ("follower_label_value", Node::str(FOLLOWS)),
+        ("follower_label_value", Node::str(REPLICA_LABEL)),
         ("use_endpoints", Node::Bool(true)),
         // Patroni then knows every API server, and asks the next one when one is lost.
         ("bypass_api_service", Node::Bool(true)),
         ("ports", seq([port])),
     ]);
-    Some((elections.store, told))
+    Some((elections.store, settings_map))
 }
 
 /// A member's own address with one of its ports.
@@ -212,11 +215,15 @@ pub(super) fn member_address(address: &Symbol, port: &'static str) -> String {
 
 /// The scheme of the REST API, which serves only one.
 pub(super) fn scheme(state: Encryption) -> &'static str {
-    if state.is_used() { "https" } else { "http" }
+    if state.clients_use_tls() {
+        "https"
+    } else {
+        "http"
+    }
 }
 
 /// The directory of PostgreSQL's programs in an image that is built on the official one. Any other image sets `PATH`.
-fn programs(servers: &Servers<'_>, site: &Site<'_>) -> Option<String> {
+fn bin_dir(servers: &Servers<'_>, site: &Site<'_>) -> Option<String> {
     let built = servers.patroni.meta.image.is_none();
     let base = site.inventory.image(servers.base.image);
     let base = base.filter(|_| built)?;
@@ -230,7 +237,11 @@ pub(in crate::product) fn scope(patroni: &Patroni, cluster: &Name) -> String {
 }
 
 /// The platform's name for the lock of a group. `number` is the group's number if the database has several groups.
-pub(in crate::product) fn lock(patroni: &Patroni, cluster: &Name, number: Option<u32>) -> String {
+pub(in crate::product) fn lock_name(
+    patroni: &Patroni,
+    cluster: &Name,
+    number: Option<u32>,
+) -> String {
     let scope = scope(patroni, cluster);
     match number {
         Some(number) => format!("{scope}-{number}"),
@@ -245,11 +256,11 @@ fn user(name: &str) -> Node {
 /// Settings for the creation of the cluster. Afterwards they are in the store, and a change here has no effect.
 pub(super) fn bootstrap(servers: &Servers<'_>, site: &Site<'_>) -> Node {
     let patroni = servers.patroni;
-    let sizes = patroni.sizes().on(site);
+    let sizes = patroni.sizes().sizes_for(site);
     let connections = sizes.connections.value;
-    let keeps_slots = supports_slot_ttl(&installed(&patroni.meta, servers.base, site));
+    let keeps_slots = supports_slot_ttl(&patroni_release(&patroni.meta, servers.base, site));
     // Citus uses two-phase commits on the members that it writes to, and moves shards by logical replication.
-    let (prepared, level) = match servers.share {
+    let (prepared, level) = match servers.citus_group {
         Some(_) => (connections.saturating_mul(2), "logical"),
         None if patroni.logical_slots.is_empty() => (0, "replica"),
         None => (0, "logical"),
@@ -260,7 +271,9 @@ pub(super) fn bootstrap(servers: &Servers<'_>, site: &Site<'_>) -> Node {
         settings::RETAINED_WAL
     };
     let slots = keeps_slots.then(|| int(SLOT_TTL.as_secs()));
-    let [ttl, wait, retry] = patroni.times(site).map(|time| int(time.value.as_secs()));
+    let [ttl, wait, retry] = patroni
+        .timer_values(site)
+        .map(|time| int(time.value.as_secs()));
     let slots_of_others = patroni.logical_slots.len() + patroni.physical_slots.len();
     let readers = patroni.meta.hosts().len() + slots_of_others;
     let senders = int((readers as u64).saturating_add(2).max(10));
@@ -278,9 +291,13 @@ pub(super) fn bootstrap(servers: &Servers<'_>, site: &Site<'_>) -> Node {
         ("wal_keep_size", Node::str(kept)),
         ("track_commit_timestamp", Node::str("off")),
     ]);
-    let parameters = settings::chosen(parameters, &settings::derived(&sizes, &patroni.meta), true);
-    let parameters = settings::chosen(parameters, &patroni.parameters, true);
-    let quorum = quorum(servers, site);
+    let parameters = settings::with_overrides(
+        parameters,
+        &settings::derived_parameters(&sizes, &patroni.meta),
+        true,
+    );
+    let parameters = settings::with_overrides(parameters, &patroni.parameters, true);
+    let quorum = quorum_size(servers, site);
     let mode = quorum.map_or(Node::Bool(patroni.is_synchronous()), |_| {
         Node::str("quorum")
     });
@@ -308,7 +325,7 @@ pub(super) fn bootstrap(servers: &Servers<'_>, site: &Site<'_>) -> Node {
         ),
     ])
     .with_some("member_slots_ttl", slots)
-    .with_filled("slots", slots::settings(patroni));
+    .with_non_empty("slots", slots::settings(patroni));
     map([
         ("dcs", dcs),
         (
@@ -332,20 +349,26 @@ fn parameters(servers: &Servers<'_>, site: &Site<'_>) -> Node {
     let Servers { patroni, group, .. } = *servers;
     let state = patroni.encryption(site);
     // By default, Citus demands encryption and verifies nothing.
-    let between = servers.share.as_ref();
+    let between = servers.citus_group.as_ref();
     let between = between.map(|_| tls::parameters(&Transport::of(state), ' '));
-    let sizes = patroni.sizes().on(site);
+    let sizes = patroni.sizes().sizes_for(site);
     let limits = patroni.limits(&sizes);
     let memory = limits.memory.bytes();
     let parameters = map([
         ("password_encryption", Node::str("scram-sha-256")),
-        ("shared_buffers", size(limits.cache.value)),
-        ("effective_cache_size", size(Size::of_bytes(memory / 4 * 3))),
+        ("shared_buffers", format_size(limits.cache.value)),
+        (
+            "effective_cache_size",
+            format_size(Size::of_bytes(memory / 4 * 3)),
+        ),
         ("work_mem", Node::str("8MB")),
         ("maintenance_work_mem", Node::str("64MB")),
         ("max_wal_size", Node::str("1GB")),
         // PostgreSQL invalidates a slot before its WAL fills the disk.
-        (settings::SLOT_LIMIT, Node::str(settings::RETAINED_WAL)),
+        (
+            settings::SLOT_LIMIT_PARAMETER,
+            Node::str(settings::RETAINED_WAL),
+        ),
         ("wal_compression", Node::str("lz4")),
         ("wal_log_hints", Node::str("on")),
         ("hot_standby", Node::str("on")),
@@ -365,7 +388,7 @@ fn parameters(servers: &Servers<'_>, site: &Site<'_>) -> Node {
     ])
     .with_some("citus.node_conninfo", between);
     // Commits wait this long for a standby that hangs. Logical replication may be silent for longer.
-    let is_logical = servers.share.is_some()
+    let is_logical = servers.citus_group.is_some()
         || !patroni.logical_slots.is_empty()
         || patroni
             .databases
@@ -373,19 +396,24 @@ fn parameters(servers: &Servers<'_>, site: &Site<'_>) -> Node {
             .any(|set| set.value.source.is_some());
     let waits_for_one = patroni.is_synchronous()
         && patroni.meta.hosts().len() > 1
-        && quorum(servers, site).is_none();
+        && quorum_size(servers, site).is_none();
     let parameters = parameters.with_some(
         "wal_sender_timeout",
         (waits_for_one && !is_logical).then_some("15s"),
     );
     let statistics = patroni.query_statistics_or_default().value;
     let needed =
-        settings::for_extensions(&patroni.databases, &patroni.parameters, statistics).into_iter();
+        settings::extension_parameters(&patroni.databases, &patroni.parameters, statistics)
+            .into_iter();
     let parameters = needed.fold(parameters, |parameters, (name, value)| {
         parameters.with(name, value)
     });
-    let parameters = settings::chosen(parameters, &settings::derived(&sizes, &patroni.meta), false);
-    let parameters = settings::chosen(parameters, &patroni.parameters, false);
+    let parameters = settings::with_overrides(
+        parameters,
+        &settings::derived_parameters(&sizes, &patroni.meta),
+        false,
+    );
+    let parameters = settings::with_overrides(parameters, &patroni.parameters, false);
     let served = tls::settings(state).into_iter();
     let parameters = served.fold(parameters, |all, (name, value)| all.with(name, value));
     let archive = archive::settings(&patroni.meta, site, group, MOUNT).into_iter();
@@ -395,7 +423,7 @@ fn parameters(servers: &Servers<'_>, site: &Site<'_>) -> Node {
 }
 
 /// The access list: which role may log in from which address. The first matching line applies.
-fn access(servers: &Servers<'_>, lowering: &Lowering<'_>) -> Vec<String> {
+fn hba_lines(servers: &Servers<'_>, lowering: &Lowering<'_>) -> Vec<String> {
     let Servers { patroni, group, .. } = *servers;
     let contents = patroni.contents();
     let state = patroni.encryption(&lowering.site);
@@ -409,11 +437,11 @@ fn access(servers: &Servers<'_>, lowering: &Lowering<'_>) -> Vec<String> {
         format!("{host} all postgres samehost scram-sha-256"),
         format!("{host} replication replicator samehost scram-sha-256"),
     ];
-    if state.is_used() {
+    if state.clients_use_tls() {
         lines.push("local replication replicator scram-sha-256".to_owned());
     }
     let is_backed_up = lowering.site.backed_up_by(&patroni.meta.name.value);
-    let is_restored_in_parts = is_backed_up.is_some() && servers.share.is_none();
+    let is_restored_in_parts = is_backed_up.is_some() && servers.citus_group.is_none();
     for source in lowering.peer_sources(group, SQL) {
         lines.push(format!(
             "{host} replication replicator {source} scram-sha-256"
@@ -425,14 +453,14 @@ fn access(servers: &Servers<'_>, lowering: &Lowering<'_>) -> Vec<String> {
             lines.push(format!("{host} all postgres {source} scram-sha-256"));
         }
     }
-    if let Some(share) = &servers.share {
+    if let Some(share) = &servers.citus_group {
         // A node that answers a query connects to the other nodes and to itself, as the administrator and as the
         // client's role.
-        let others = contents.others().map(|user| &user.name);
+        let others = contents.other_users().map(|user| &user.name);
         let mut roles = vec![contents.role()];
         roles.extend(
             others
-                .filter(|name| !contents.used_by(name).is_empty())
+                .filter(|name| !contents.databases_used_by(name).is_empty())
                 .map(ToString::to_string),
         );
         let (database, role) = (share.database, roles.join(","));
@@ -442,10 +470,10 @@ fn access(servers: &Servers<'_>, lowering: &Lowering<'_>) -> Vec<String> {
             lines.push(format!("{host} {database} {role} {source} scram-sha-256"));
         }
     }
-    let mut temporary = super::temporary_login::all(servers.patroni, lowering);
-    temporary.retain(|_| servers.share.is_none());
-    for line in contents.access(group, state, lowering) {
-        let line = super::temporary_login::admitted(&line, &temporary);
+    let mut temporary = super::temporary_login::temporary_logins(servers.patroni, lowering);
+    temporary.retain(|_| servers.citus_group.is_none());
+    for line in contents.hba_lines(group, state, lowering) {
+        let line = super::temporary_login::with_temporary_logins(&line, &temporary);
         if !lines.contains(&line) {
             lines.push(line);
         }
@@ -458,7 +486,7 @@ fn int(number: u64) -> Node {
 }
 
 /// A size in the notation of PostgreSQL. Its smallest unit here is the kilobyte of 1024 bytes.
-fn size(size: Size) -> Node {
+fn format_size(size: Size) -> Node {
     let mib = Size::mib(1).bytes();
     Node::str(if size.bytes().is_multiple_of(mib) {
         format!("{}MB", size.bytes() / mib)

@@ -19,7 +19,7 @@ use crate::product::postgres::patroni::{CitusGroup, Servers};
 use crate::yaml::Node;
 
 /// Parameters that must be at least as large on a standby as on its primary; otherwise the standby stops.
-const HOT_STANDBY: [&str; 5] = [
+const HOT_STANDBY_PARAMETERS: [&str; 5] = [
     "max_connections",
     "max_locks_per_transaction",
     "max_prepared_transactions",
@@ -28,27 +28,27 @@ const HOT_STANDBY: [&str; 5] = [
 ];
 
 /// Other parameters in the store that PostgreSQL reads only when it starts.
-const AT_START: [&str; 3] = [
+const RESTART_PARAMETERS: [&str; 3] = [
     "max_replication_slots",
     "track_commit_timestamp",
     "wal_level",
 ];
 
 /// Settings whose sum is limited, so that they are changed together.
-const TIMES: [&str; 3] = ["loop_wait", "retry_timeout", "ttl"];
+const TIMER_SETTINGS: [&str; 3] = ["loop_wait", "retry_timeout", "ttl"];
 
 /// Keys that Patroni reads only when Patroni itself starts.
-const OF_PATRONI: [&str; 2] = ["citus", "etcd3"];
+const PATRONI_RESTART_KEYS: [&str; 2] = ["citus", "etcd3"];
 
 /// Keys that PostgreSQL reads only when it starts; `pending_restart` until then.
-const OF_POSTGRES: [&str; 4] = [
+const POSTGRES_RESTART_KEYS: [&str; 4] = [
     "postgresql.listen",
     "postgresql.parameters.hot_standby",
     "postgresql.parameters.logging_collector",
     "postgresql.parameters.shared_buffers",
 ];
 
-pub(super) fn of_keys(
+pub(super) fn key_change_costs(
     servers: &Servers<'_>,
     cluster: &Name,
     bootstrap: &Node,
@@ -69,54 +69,64 @@ pub(super) fn of_keys(
         key("scope".to_owned(), Cost::DataDanger(identity.clone())),
         key("namespace".to_owned(), Cost::DataDanger(identity)),
     ];
-    let told = ReconfigureCommands::of(servers, cluster);
+    let commands = ReconfigureCommands::of(servers, cluster);
     let chosen = servers.patroni.parameters.iter().map(|set| &set.value);
     let at_start = chosen.filter(|parameter| {
         let known = parameters::find_any(parameter.name.as_str());
-        !parameter.is_shared() && known.is_some_and(Parameter::cost_is_restart)
+        !parameter.is_shared() && known.is_some_and(Parameter::needs_restart)
     });
     let at_start = at_start.map(|parameter| parameter.name.as_str());
     let patroni = servers.patroni;
     // Also those that are not described: a parameter that is removed needs the same restart.
     let mut at_start = BTreeSet::from_iter(at_start);
-    for name in settings::read_at_start().chain(settings::OF_JOBS) {
+    for name in settings::restart_parameters().chain(settings::CRON_PARAMETERS) {
         at_start.insert(name);
     }
     let at_start = at_start.into_iter();
-    keys.extend(at_start.map(|name| key(format!("postgresql.parameters.{name}"), told.pending())));
-    let of_patroni = OF_PATRONI.into_iter().chain(platform);
+    keys.extend(at_start.map(|name| {
+        key(
+            format!("postgresql.parameters.{name}"),
+            commands.pending_restart_cost(),
+        )
+    }));
+    let of_patroni = PATRONI_RESTART_KEYS.into_iter().chain(platform);
     keys.extend(of_patroni.map(|name| key(name.to_owned(), Cost::Restart)));
-    keys.extend(OF_POSTGRES.map(|name| key(name.to_owned(), told.pending())));
+    keys.extend(
+        POSTGRES_RESTART_KEYS.map(|name| key(name.to_owned(), commands.pending_restart_cost())),
+    );
     let store = bootstrap.get("dcs");
     let server = store.and_then(|store| store.get("postgresql"));
-    let settings = entries(store);
-    let parameters = entries(server.and_then(|server| server.get("parameters")));
+    let settings = scalar_entries(store);
+    let parameters = scalar_entries(server.and_then(|server| server.get("parameters")));
     // A setting that is removed.
-    let dropped = told.at_once(" -s NAME=null");
+    let dropped = commands.live_change_cost(" -s NAME=null");
     keys.push(key("bootstrap.dcs".to_owned(), dropped));
-    let times = settings.iter().filter(|(name, _)| TIMES.contains(name));
+    let times = settings
+        .iter()
+        .filter(|(name, _)| TIMER_SETTINGS.contains(name));
     let times: String = times
         .map(|(name, value)| format!(" -s {name}={value}"))
         .collect();
     keys.extend(settings.iter().map(|(name, value)| {
-        let cost = match TIMES.contains(name) {
-            true => told.at_once(&times),
+        let cost = match TIMER_SETTINGS.contains(name) {
+            true => commands.live_change_cost(&times),
             // Patroni 3 reads this value as "off", and members may run it until their restart.
-            false if value.contains("quorum") => told.at_end(
+            false if value.contains("quorum") => commands.after_rollout_cost(
                 &format!(" -s {name}={value}"),
                 ["all members run Patroni 4", "所有成员都运行 Patroni 4"],
             ),
             // A primary that gets its first standbys would take no writes while they are cloned.
-            false if *name == "synchronous_mode_strict" && value == "true" => told.at_end(
-                &format!(" -s {name}={value}"),
-                ["the standbys stream", "各备库都开始流复制"],
-            ),
-            false => told.at_once(&format!(" -s {name}={value}")),
+            false if *name == "synchronous_mode_strict" && value == "true" => commands
+                .after_rollout_cost(
+                    &format!(" -s {name}={value}"),
+                    ["the standbys stream", "各备库都开始流复制"],
+                ),
+            false => commands.live_change_cost(&format!(" -s {name}={value}")),
         };
         key(format!("bootstrap.dcs.{name}"), cost)
     }));
     // With a slot that is left, a server does not start on a lower `wal_level`.
-    let forget = format!("{} -s slots.NAME=null", told.edit);
+    let forget = format!("{} -s slots.NAME=null", commands.edit);
     let forgotten = Cost::Procedure(Words::new(
         format!(
             "stop the slot's consumer, then run `{forget}` in one member, before `wal_level` changes"
@@ -128,7 +138,7 @@ pub(super) fn of_keys(
     }
     keys.extend(patroni.physical_slots.iter().map(|set| {
         let name = &set.value;
-        let cost = told.at_once(&format!(" -s 'slots.{name}={{type: physical}}'"));
+        let cost = commands.live_change_cost(&format!(" -s 'slots.{name}={{type: physical}}'"));
         key(format!("bootstrap.dcs.slots.{name}"), cost)
     }));
     keys.extend(patroni.logical_slots.iter().map(|set| {
@@ -136,24 +146,24 @@ pub(super) fn of_keys(
         let slot = format!("{{type: logical, database: {database}, plugin: pgoutput}}");
         let args = format!(" -s 'slots.{name}={slot}'");
         let cost = match &slots::publications(patroni, database)[..] {
-            [] => told.at_once(&args),
-            publications => told.after_publications(&args, database, publications),
+            [] => commands.live_change_cost(&args),
+            publications => commands.logical_slot_cost(&args, database, publications),
         };
         key(format!("bootstrap.dcs.slots.{name}"), cost)
     }));
-    keys.extend(entries(server).iter().map(|(name, value)| {
+    keys.extend(scalar_entries(server).iter().map(|(name, value)| {
         let name = format!("postgresql.{name}");
-        let cost = told.at_once(&format!(" -s {name}={value}"));
+        let cost = commands.live_change_cost(&format!(" -s {name}={value}"));
         key(format!("bootstrap.dcs.{name}"), cost)
     }));
     keys.extend(parameters.iter().map(|(name, value)| {
         let args = format!(" -p {name}={value}");
-        let cost = if HOT_STANDBY.contains(name) {
-            told.hot_standby(&args)
-        } else if AT_START.contains(name) {
-            told.at_start(&args)
+        let cost = if HOT_STANDBY_PARAMETERS.contains(name) {
+            commands.hot_standby_cost(&args)
+        } else if RESTART_PARAMETERS.contains(name) {
+            commands.restart_cost(&args)
         } else {
-            told.at_once(&args)
+            commands.live_change_cost(&args)
         };
         key(format!("bootstrap.dcs.postgresql.parameters.{name}"), cost)
     }));
@@ -161,7 +171,7 @@ pub(super) fn of_keys(
 }
 
 /// The scalar values of a map, in the form that a shell command takes.
-fn entries(node: Option<&Node>) -> Vec<(&str, String)> {
+fn scalar_entries(node: Option<&Node>) -> Vec<(&str, String)> {
     let Some(Node::Map(entries)) = node else {
         return Vec::new();
     };
@@ -182,41 +192,41 @@ struct ReconfigureCommands {
     /// Restarts one member; the operator replaces `MEMBER` with its name.
     restart: String,
     /// Restarts all members, one after the other.
-    all: String,
+    restart_all: String,
     /// What lists the members, with those that wait for a restart.
     list: String,
 }
 
 /// The words of a command that name the part of a group.
-fn of_group(share: Option<&CitusGroup<'_>>) -> String {
+fn group_args(share: Option<&CitusGroup<'_>>) -> String {
     share.map_or_default(|share| format!(" --group {}", share.number))
 }
 
 /// The command that changes a setting in the store, up to the setting.
-pub(super) fn edit(share: Option<&CitusGroup<'_>>) -> String {
+pub(super) fn edit_config_command(share: Option<&CitusGroup<'_>>) -> String {
     format!(
         "patronictl -c {PATH} edit-config{} --force",
-        of_group(share)
+        group_args(share)
     )
 }
 
 impl ReconfigureCommands {
     fn of(servers: &Servers<'_>, cluster: &Name) -> Self {
         let scope = scope(servers.patroni, cluster);
-        let share = servers.share.as_ref();
-        let group = of_group(share);
+        let share = servers.citus_group.as_ref();
+        let group = group_args(share);
         Self {
-            edit: edit(share),
+            edit: edit_config_command(share),
             restart: format!("patronictl -c {PATH} restart {scope} MEMBER{group} --force"),
-            all: format!("patronictl -c {PATH} restart {scope}{group} --force"),
+            restart_all: format!("patronictl -c {PATH} restart {scope}{group} --force"),
             list: format!("patronictl -c {PATH} list {scope}{group} --format json"),
         }
     }
 
     /// For settings that are read with the file, and take effect when a member starts.
-    fn pending(&self) -> Cost {
+    fn pending_restart_cost(&self) -> Cost {
         let restart = format!("{} --pending", self.restart);
-        Cost::Steps(Steps::renewed(Words::new(
+        Cost::Steps(Steps::rolling_restart(Words::new(
             format!(
                 "on one member at a time, replicas first, the leader last: `sh -c 'kill -HUP 1'`, then `{restart}`; a recreated container already uses the new value"
             ),
@@ -227,7 +237,7 @@ impl ReconfigureCommands {
     }
 
     /// For settings that take effect while members run.
-    fn at_once(&self, args: &str) -> Cost {
+    fn live_change_cost(&self, args: &str) -> Cost {
         let edit = format!("{}{args}", self.edit);
         let description = Words::new(
             format!("`{edit}` in one member; nothing restarts"),
@@ -239,27 +249,27 @@ impl ReconfigureCommands {
         }
         Cost::Steps(Steps {
             first: Some(edit),
-            renews: false,
-            ..Steps::renewed(description)
+            needs_restart: false,
+            ..Steps::rolling_restart(description)
         })
     }
 
     /// The same, after all members have changed. The condition is for people.
-    fn at_end(&self, words: &str, [english, chinese]: [&str; 2]) -> Cost {
+    fn after_rollout_cost(&self, words: &str, [english, chinese]: [&str; 2]) -> Cost {
         let edit = format!("{}{words}", self.edit);
         let description = Words::new(
             format!("once {english}, `{edit}` in one member"),
             format!("{chinese} 之后，在一个成员中执行 `{edit}`"),
         );
         Cost::Steps(Steps {
-            last: Some(edit),
-            renews: false,
-            ..Steps::renewed(description)
+            post_command: Some(edit),
+            needs_restart: false,
+            ..Steps::rolling_restart(description)
         })
     }
 
     /// For a logical slot. It cannot decode what was written before its publications, which the primary creates from the new files.
-    fn after_publications(&self, args: &str, database: &SqlName, publications: &[&str]) -> Cost {
+    fn logical_slot_cost(&self, args: &str, database: &SqlName, publications: &[&str]) -> Cost {
         let edit = format!("{}{args}", self.edit);
         let wait = format!(
             "sh {MOUNT}/published.sh {database} {}",
@@ -270,14 +280,14 @@ impl ReconfigureCommands {
             format!("各成员获得新文件之后，在一个成员中执行 `{wait} && {edit}`"),
         );
         Cost::Steps(Steps {
-            last: Some(format!("{wait} && {edit}")),
-            renews: false,
-            ..Steps::renewed(description)
+            post_command: Some(format!("{wait} && {edit}")),
+            needs_restart: false,
+            ..Steps::rolling_restart(description)
         })
     }
 
     /// For settings that take effect when a member starts.
-    fn at_start(&self, args: &str) -> Cost {
+    fn restart_cost(&self, args: &str) -> Cost {
         let (edit, restart) = (format!("{}{args}", self.edit), &self.restart);
         let description = Words::new(
             format!(
@@ -287,12 +297,12 @@ impl ReconfigureCommands {
         );
         Cost::Steps(Steps {
             first: Some(edit),
-            ..Steps::renewed(description)
+            ..Steps::rolling_restart(description)
         })
     }
 
     /// For settings that take effect when a member starts, and that a standby compares with its primary.
-    fn hot_standby(&self, args: &str) -> Cost {
+    fn hot_standby_cost(&self, args: &str) -> Cost {
         let (edit, restart) = (format!("{}{args}", self.edit), &self.restart);
         let description = Words::new(
             format!(
@@ -305,11 +315,11 @@ impl ReconfigureCommands {
         Cost::Steps(Steps {
             first: Some(edit),
             // A standby keeps a value that falls until its primary has the lower one, and Patroni restarts members in any order.
-            last: Some(format!(
+            post_command: Some(format!(
                 "for round in 1 2 3 4 5 6; do {} --pending; {} | grep -q 'Pending restart' || exit 0; sleep 10; done; exit 1",
-                self.all, self.list
+                self.restart_all, self.list
             )),
-            ..Steps::renewed(description)
+            ..Steps::rolling_restart(description)
         })
     }
 }

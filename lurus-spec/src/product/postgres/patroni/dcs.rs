@@ -8,7 +8,7 @@ use crate::model::leaves::short_digest;
 use crate::product::postgres::common::SourceCa;
 
 /// Before the address of a member that is reached without TLS.
-const PLAINTEXT: &str = "http://";
+const PLAINTEXT_PREFIX: &str = "http://";
 
 literal! {
     /// The address of an etcd member: a host name or an IP address, and the client port. It is reached with TLS unless it begins with `http://`.
@@ -20,14 +20,14 @@ literal! {
 }
 
 fn check_address(text: &str) -> Result<(), LiteralError> {
-    read(text).map(drop).ok_or_else(|| {
+    parse_address(text).map(drop).ok_or_else(|| {
         let why = "write a name or an address, and the client port, as in `10.0.5.21:2379`; that means TLS, and `http://` before it means plaintext";
         LiteralError::not_a("the address of an etcd member", text, why)
     })
 }
 
-fn read(text: &str) -> Option<(Whereabouts, Port)> {
-    let text = text.trim_prefix(PLAINTEXT);
+fn parse_address(text: &str) -> Option<(Whereabouts, Port)> {
+    let text = text.trim_prefix(PLAINTEXT_PREFIX);
     let (host, port) = text.rsplit_once(':')?;
     // A network is no address.
     let host = Some(host).filter(|host| !host.contains('/'))?;
@@ -51,17 +51,17 @@ impl fmt::Display for EtcdCa {
 
 impl EtcdAddress {
     pub(in crate::product) fn is_encrypted(&self) -> bool {
-        !self.as_str().starts_with(PLAINTEXT)
+        !self.as_str().starts_with(PLAINTEXT_PREFIX)
     }
 
     /// The host and the port.
     pub(super) fn without_scheme(&self) -> &str {
-        self.as_str().trim_start_matches(PLAINTEXT)
+        self.as_str().trim_start_matches(PLAINTEXT_PREFIX)
     }
 
     /// The connection of a group to it.
-    pub(super) fn called_by(&self, group: &Name) -> Option<OutboundConnection> {
-        let (to, port) = read(self.as_str())?;
+    pub(super) fn connection_from(&self, group: &Name) -> Option<OutboundConnection> {
+        let (to, port) = parse_address(self.as_str())?;
         let group = group.clone();
         Some(OutboundConnection { group, to, port })
     }

@@ -16,7 +16,9 @@ use crate::literal::Name;
 use crate::localization::Words;
 use crate::model::{Upgrade, VersionStep};
 use crate::plan::{Body, ConfigFile, Cost, Details, Procedure, Steps, runbook};
-use crate::product::postgres::common::image::{Base, CITUS, FROM, POSTGRES, TAG_PREFIX, after};
+use crate::product::postgres::common::image::{
+    Base, CITUS, POSTGRES, PREVIOUS_MAJOR_MARKER, TAG_PREFIX, number_after,
+};
 use crate::product::postgres::patroni::Patroni;
 use crate::yaml::{Node, map};
 
@@ -26,14 +28,14 @@ pub(in crate::product::postgres) use check::{COMPATIBLE, PREVIOUS_MAJOR, TAGGED}
 pub(super) const UPGRADES: &[Upgrade] = &[
     Upgrade {
         image: POSTGRES.image,
-        mark: "",
-        step: VersionStep::Base,
+        version_prefix: "",
+        max_step: VersionStep::BaseImage,
         instead: "",
     },
     Upgrade {
-        image: POSTGRES.built,
-        mark: TAG_PREFIX,
-        step: VersionStep::Beside(FROM),
+        image: POSTGRES.built_image,
+        version_prefix: TAG_PREFIX,
+        max_step: VersionStep::Beside(PREVIOUS_MAJOR_MARKER),
         instead: "PostgreSQL does not start on data of another major version. An image with the binaries of both does, and can upgrade \
                   the data: add the current version to its tag, as in `4.1.6-pg17-from16`. No image downgrades \
                   data; the runbook of that upgrade describes the rollback",
@@ -43,14 +45,15 @@ pub(super) const UPGRADES: &[Upgrade] = &[
 /// The major version of the image that is built for the members, and the former one, whose programs it has too. `None` if it has
 /// only one, or if the author names an image that needs no build.
 fn versions(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Option<(u64, u64)> {
-    let built = &site.inventory.image(base.built)?.image;
-    let below = &site.inventory.image(base.image)?.image;
-    let previous = after(built, FROM).filter(|_| patroni.meta.image.is_none())?;
-    Some((base.major_of(below)?, previous))
+    let built = &site.inventory.image(base.built_image)?.image;
+    let base_image = &site.inventory.image(base.image)?.image;
+    let previous =
+        number_after(built, PREVIOUS_MAJOR_MARKER).filter(|_| patroni.meta.image.is_none())?;
+    Some((base.major_of(base_image)?, previous))
 }
 
 /// The words before the command of a member, which run it with the version of its data.
-pub(super) fn runner(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Vec<&'static str> {
+pub(super) fn command_prefix(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Vec<&'static str> {
     match versions(patroni, base, site) {
         Some(_) => vec!["python3", "/etc/patroni/data.py"],
         None => Vec::new(),
@@ -79,7 +82,7 @@ pub(super) fn tags(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Option<No
 }
 
 /// The cost of another folder of programs, which is that of another major version.
-pub(super) fn cost(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Cost {
+pub(super) fn major_change_cost(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Cost {
     let Some((new, previous)) = versions(patroni, base, site) else {
         // No rule of an upgrade sees this, because the tag of the newest variant names no version.
         return match base.image == CITUS.image {
@@ -94,7 +97,7 @@ pub(super) fn cost(patroni: &Patroni, base: &Base, site: &Site<'_>) -> Cost {
         "cargo xtask run {} upgrade {}",
         site.cluster, patroni.meta.name.value
     );
-    Cost::Steps(Steps::renewed(Words::new(
+    Cost::Steps(Steps::rolling_restart(Words::new(
         format!(
             "the data stays on PostgreSQL {previous} until you run `{command}`, after all members have the new image; the runbook has the steps (\"{}\")",
             title(new, previous)
@@ -115,11 +118,11 @@ pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Proc
         include_str!("major/runbook.md.hbs"),
         include_str!("major/runbook.zh.md.hbs"),
     );
-    data(patroni, lowering).map_or_default(|data| runbook(english, chinese, &data))
+    template_data(patroni, lowering).map_or_default(|data| runbook(english, chinese, &data))
 }
 
 pub(super) fn automate(patroni: &Patroni, lowering: &Lowering<'_>, details: &mut Details) {
-    if let Some(data) = data(patroni, lowering) {
+    if let Some(data) = template_data(patroni, lowering) {
         details.automate(
             &patroni.meta.name.value,
             include_str!("major/commands.md.hbs"),
@@ -128,7 +131,7 @@ pub(super) fn automate(patroni: &Patroni, lowering: &Lowering<'_>, details: &mut
     }
 }
 
-fn data(patroni: &Patroni, lowering: &Lowering<'_>) -> Option<serde_json::Value> {
+fn template_data(patroni: &Patroni, lowering: &Lowering<'_>) -> Option<serde_json::Value> {
     let (new, previous) = versions(patroni, &POSTGRES, &lowering.site)?;
     let name = &patroni.meta.name.value;
     let members = lowering.members(name).iter();

@@ -49,11 +49,11 @@ use crate::product::etcd::EtcdRef;
 use crate::product::postgres::common::image::POSTGRES;
 use crate::product::postgres::common::leftover::LEFTOVERS;
 use crate::product::postgres::common::{
-    Contents, HaMode, Limits, PRIMARY, ParameterName, Postgres, REPLICA, REST, SQL, STRICT, Server,
-    ServerParameter, Sizes, SqlDatabase, SqlName, SqlUser, archive, monitoring as postgres,
-    refused, settings, tls,
+    Contents, HaMode, Limits, PATRONI_STRICT_MODE, PRIMARY, ParameterName, Postgres, REPLICA, REST,
+    SQL, Server, ServerParameter, Sizes, SqlDatabase, SqlName, SqlUser, archive,
+    monitoring as postgres, rejected_inputs, settings, tls,
 };
-use crate::product::postgres::patroni::configuration::{FOLLOWS, scope};
+use crate::product::postgres::patroni::configuration::{REPLICA_LABEL, scope};
 use crate::product::postgres::patroni::slots::{LogicalSlot, SlotName};
 use crate::report::Origin;
 
@@ -104,7 +104,7 @@ with_elections! {
 }
 
 /// Maximum number of connections that Patroni itself opens to its member.
-const FOR_PATRONI: u32 = 5;
+const PATRONI_CONNECTIONS: u32 = 5;
 
 impl Postgres for PatroniRef {
     const SCHEME: HaMode = HaMode::Elected;
@@ -112,7 +112,7 @@ impl Postgres for PatroniRef {
 
 impl Patroni {
     /// The group of exporters.
-    fn exporter(&self) -> Name {
+    fn exporter_group(&self) -> Name {
         self.meta.derive("exporter")
     }
 
@@ -127,9 +127,10 @@ impl Patroni {
         let (refused, origin) = (&mut self.meta.refused, Origin::caller());
         let name = accept(refused, "logical_slot", name.into(), origin.clone());
         let database = accept(refused, "logical_slot", database.into(), origin.clone());
-        let both = name.zip(database);
+        let name_and_database = name.zip(database);
         self.logical_slots.extend(
-            both.map(|(name, database)| Setting::new(LogicalSlot { name, database }, origin)),
+            name_and_database
+                .map(|(name, database)| Setting::new(LogicalSlot { name, database }, origin)),
         );
         self
     }
@@ -146,7 +147,7 @@ impl Patroni {
     }
 
     /// How far the etcd in which members elect is encrypted.
-    fn encryption_of_store(&self, site: &Site<'_>) -> Encryption {
+    fn store_encryption(&self, site: &Site<'_>) -> Encryption {
         if self.etcd_outside.iter().any(|set| set.value.is_encrypted()) {
             return Encryption::Required;
         }
@@ -158,7 +159,7 @@ impl Patroni {
     }
 
     /// The name of the election store, in texts for people.
-    fn store(&self, site: &Site<'_>) -> String {
+    fn election_store_name(&self, site: &Site<'_>) -> String {
         match &self.etcd {
             Some(set) if !self.elects_by_platform(site) => set.value.name().to_string(),
             None if !self.etcd_outside.is_empty() => "the external etcd".to_owned(),
@@ -169,12 +170,14 @@ impl Patroni {
     /// The database endpoints of the members that compete for this lock.
     pub(super) fn endpoints(&self, lock: &str, site: &Site<'_>) -> [Endpoint; 3] {
         let by_platform = self.elects_by_platform(site);
-        let free = self.limits(&self.sizes().on(site)).free;
+        let free = self
+            .limits(&self.sizes().sizes_for(site))
+            .client_connections;
         let endpoints = self.contents().endpoints(free, site);
         endpoints.map(|endpoint| {
             let held = match &*endpoint.name {
                 PRIMARY => Some(RoleHolder::Lock(lock.to_owned())),
-                REPLICA => Some(RoleHolder::Following(FOLLOWS)),
+                REPLICA => Some(RoleHolder::Followers(REPLICA_LABEL)),
                 _ => None,
             };
             Endpoint {
@@ -192,14 +195,19 @@ impl Patroni {
             parameters: &self.parameters,
             scheme: HaMode::Elected,
             synchronous: self.is_synchronous(),
-            image: Some((&POSTGRES, POSTGRES.built)),
+            image: Some((&POSTGRES, POSTGRES.built_image)),
             sizes: Some(self.sizes()),
             query_statistics: self.query_statistics_or_default().value,
         }
     }
 
     pub(super) fn limits(&self, sizes: &Sizes) -> Limits {
-        Limits::new(&self.meta, sizes, self.shared_buffers.as_ref(), FOR_PATRONI)
+        Limits::new(
+            &self.meta,
+            sizes,
+            self.shared_buffers.as_ref(),
+            PATRONI_CONNECTIONS,
+        )
     }
 
     /// The ports of a member.
@@ -238,9 +246,9 @@ impl Patroni {
         // They vote in the store, not among themselves.
         let members = Group {
             peer_ports: vec![SQL.into(), REST.into()],
-            tls_ports: Vec::from_iter(self.encryption(site).is_used().then(|| REST.into())),
+            tls_ports: Vec::from_iter(self.encryption(site).clients_use_tls().then(|| REST.into())),
             flushes: true,
-            ready: Some(probe(REST, "/readiness")),
+            readiness: Some(probe(REST, "/readiness")),
             ..Group::new(group.clone(), members)
         };
         let survival = match self.is_strict() {
@@ -258,10 +266,10 @@ impl Patroni {
             origin: etcd.origin.clone(),
         }));
         let outside = self.etcd_outside.iter();
-        let called = outside.filter_map(|etcd| etcd.value.called_by(group));
-        declaration.calls.extend(called);
+        let etcd_connections = outside.filter_map(|etcd| etcd.value.connection_from(group));
+        declaration.calls.extend(etcd_connections);
         archive::declare(declaration, &self.meta, site, group);
-        let rules = monitoring::rules(group, has_sync_standby, &self.store(site));
+        let rules = monitoring::rules(group, has_sync_standby, &self.election_store_name(site));
         declaration.metrics.push(monitoring::metrics(group));
         declaration.rule_groups.push(rules);
         let mut dashboard = Dashboard::new(group.as_str()).over(group, monitoring::panels());
@@ -270,7 +278,7 @@ impl Patroni {
             declaration.metrics.push(metrics);
             declaration
                 .rule_groups
-                .push(move_in::watched(self, postgres::rules(exporter)));
+                .push(move_in::add_stall_alert(self, postgres::rules(exporter)));
             dashboard = dashboard.over(exporter, postgres::panels());
         }
         declaration.dashboards.push(dashboard);
@@ -282,7 +290,7 @@ impl Component for Patroni {
         let meta = &self.meta;
         let name = &meta.name.value;
         let port = self.exporter_port_or_default();
-        let watched = postgres::exporters(meta, site, &self.exporter(), meta.hosts(), port);
+        let exporters = postgres::exporters(meta, site, &self.exporter_group(), meta.hosts(), port);
         let mut declaration = Declaration {
             image: Some("patroni"),
             endpoints: self
@@ -294,11 +302,16 @@ impl Component for Patroni {
                 }])
                 .collect(),
             secrets: self.secrets().chain(proxies::secret(self, site)).collect(),
-            in_data: self.secrets_in_data(),
+            data_secrets: self.secrets_in_data(),
             ..Declaration::default()
         };
-        let exporter = watched.as_ref().map(|group| &group.name);
-        let members = place(meta, site, self.sizes().on(site).memory, &self.ports(site));
+        let exporter = exporters.as_ref().map(|group| &group.name);
+        let members = place(
+            meta,
+            site,
+            self.sizes().sizes_for(site).memory,
+            &self.ports(site),
+        );
         let what = Words::new("one PostgreSQL member", "任意一个 PostgreSQL 成员");
         self.declare_group(&mut declaration, site, name, members, what, exporter);
         declaration.needs.extend(exporter.map(|exporter| Need {
@@ -306,7 +319,7 @@ impl Component for Patroni {
             endpoint: EndpointRef::new(&self.reference(), SQL),
             origin: meta.name.origin.clone(),
         }));
-        declaration.groups.extend(watched);
+        declaration.groups.extend(exporters);
         if site.exports_host_metrics && proxies::pauses_clients(self, site) {
             monitoring::add_probe_alert(&mut declaration.rule_groups[0]);
         }
@@ -323,12 +336,12 @@ impl Component for Patroni {
     }
 
     fn differs_in_development(&self) -> bool {
-        self.sizes().follow_hosts()
+        self.sizes().depends_on_hosts()
     }
 
     fn data(&self, site: &Site<'_>) -> Option<Data> {
-        let disk = self.sizes().on(site).disk;
-        Some(archive::data([self.meta.name.value.clone()], disk))
+        let disk = self.sizes().sizes_for(site).disk;
+        Some(archive::backup_data([self.meta.name.value.clone()], disk))
     }
 
     fn change_costs(&self, _inventory: &Inventory) -> ChangeCosts {
@@ -336,7 +349,8 @@ impl Component for Patroni {
     }
 
     fn changed_defaults(&self, _cluster: &Cluster) -> Vec<ChangedDefault> {
-        let strict = (self.is_strict() && self.synchronous_strict.is_none()).then_some(STRICT);
+        let strict =
+            (self.is_strict() && self.synchronous_strict.is_none()).then_some(PATRONI_STRICT_MODE);
         super::common::changed_defaults(
             &self.parameters,
             &self.databases,
@@ -349,8 +363,8 @@ impl Component for Patroni {
         Speaks::Tls
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
-        tls::encrypted(std::slice::from_ref(&self.meta.name.value), lowering)
+    fn encryption_steps(&self, lowering: &Lowering<'_>) -> EncryptionState {
+        tls::encryption_state(std::slice::from_ref(&self.meta.name.value), lowering)
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -362,7 +376,7 @@ impl Component for Patroni {
         super::common::guarantees::describe(&self.server(), members, self.is_strict(), details);
         details
             .temporary_logins
-            .extend(temporary_login::all(self, lowering));
+            .extend(temporary_login::temporary_logins(self, lowering));
         details.probes.extend(proxies::probes(self, lowering));
         operations::automate(self, lowering, details);
     }
@@ -378,13 +392,13 @@ impl Component for Patroni {
     fn refused(&self) -> Vec<&Refused> {
         let refusals = self.meta.refused.iter();
         refusals
-            .chain(refused(&self.databases, &self.users))
+            .chain(rejected_inputs(&self.databases, &self.users))
             .collect()
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+    fn drift_checks(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
         let group = &self.meta.name.value;
-        let mut all = changes::comparisons(group, lowering);
+        let mut all = changes::drift_checks(group, lowering);
         all.push(operations::member_list(group, lowering));
         all
     }

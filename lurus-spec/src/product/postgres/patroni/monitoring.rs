@@ -2,7 +2,7 @@
 
 use crate::component::monitoring::{Alert, Metrics, Panel, RuleGroup, Severity, Unit};
 use crate::literal::{Duration, Name};
-use crate::product::postgres::common::monitoring::line;
+use crate::product::postgres::common::monitoring::time_series_panel;
 use crate::product::postgres::patroni::REST;
 
 pub(in crate::product) fn metrics(name: &Name) -> Metrics {
@@ -26,19 +26,19 @@ const MEMBER: &[(&str, &str)] = &[
 /// Alerts for members that elect their primary in this store. `synchronous` says whether commits wait for a second
 /// member.
 pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> RuleGroup {
-    let of = |metric: &str, member: &str| {
+    let member_series = |metric: &str, member: &str| {
         format!(
             "{metric}{{$job,instance=\"{member}\",scope=\"s\",name=\"{}\"}}",
             if member == "a" { "n" } else { "m" }
         )
     };
-    let one = |metric: &str| of(metric, "a");
+    let one = |metric: &str| member_series(metric, "a");
     let primary = one("patroni_primary");
     let standby = one("patroni_standby_leader");
-    let other = of("patroni_primary", "b");
+    let other = member_series("patroni_primary", "b");
     let replica = one("patroni_replica");
     let streaming = one("patroni_postgres_streaming");
-    let written = of("patroni_xlog_location", "b");
+    let written = member_series("patroni_xlog_location", "b");
     let replayed = one("patroni_xlog_replayed_location");
     let group = RuleGroup::of(name).procedures(&[("PatroniPaused", "paused"), ("PatroniPendingRestart", "pending-restart"), ("PatroniDown", "member-down"), ("PatroniNoLeader", "primary-fails"), ("PatroniTwoLeaders", "two-primaries"), ("PatroniFailover", "primary-fails"), ("PatroniPostgresDown", "member-down"), ("PatroniNoSyncStandby", "replica-lags"), ("PatroniReplicaNotStreaming", "replica-lags"), ("PatroniReplicaLagBytes", "replica-lags"), ("PatroniDcsStale", "store-unreachable"), ("PatroniFailsafeActive", "store-unreachable")])
         .record("job:patroni_primary:sum", "sum by (job, scope) (patroni_primary{$job})")
@@ -228,7 +228,7 @@ pub(in crate::product) fn rules(name: &Name, synchronous: bool, store: &str) -> 
 
 pub(super) fn add_probe_alert(group: &mut RuleGroup) {
     let action = "Applications cannot connect or commit. `cargo xtask status` prints the error that they get.";
-    let alert = crate::product::common::probes::failing("PostgresWritesFail", action);
+    let alert = crate::product::common::probes::probe_failure_alert("PostgresWritesFail", action);
     *group = group
         .clone()
         .procedures(&[("PostgresWritesFail", "no-connections")])
@@ -250,14 +250,14 @@ pub(in crate::product) fn panels() -> [Panel; 4] {
                 "{{instance}}",
             )],
         ),
-        line(
+        time_series_panel(
             "Replication lag",
             Unit::Bytes,
             "max by (job, scope) (patroni_xlog_location{$job}) - on (job, scope) group_right () \
              (patroni_xlog_replayed_location{$job} and patroni_replica{$job} == 1)",
             "{{instance}}",
         ),
-        line(
+        time_series_panel(
             "Timeline",
             Unit::Number,
             "max by (scope) (patroni_postgres_timeline{$job})",

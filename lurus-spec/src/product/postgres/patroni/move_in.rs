@@ -14,7 +14,9 @@ use crate::plan::{
     Body, ConfigFile, Cost, Details, MigrationGuard, PlatformService, Procedure, SecretEncoding,
     Symbol, Text, Workload, checked, runbook,
 };
-use crate::product::postgres::common::{Postgres as _, Source, SqlDatabase, as_part, numbered};
+use crate::product::postgres::common::{
+    Postgres as _, Source, SqlDatabase, as_name_part, make_unique,
+};
 use crate::product::postgres::patroni::Patroni;
 use crate::product::postgres::patroni::shared_settings::MOUNT;
 use crate::yaml::{Node, map, seq};
@@ -47,7 +49,7 @@ const PUBLIC_CAS: &str = "/etc/ssl/certs/ca-certificates.crt";
 const RUNBOOK: &str = include_str!("move_in/runbook.md.hbs");
 
 /// The parameters that `check`, `start` and `dump` share, with their types.
-const CHOICES: [(&str, &str); 8] = [
+const SHARED_PARAMETERS: [(&str, &str); 8] = [
     ("database", "text"),
     ("one-way", "flag"),
     ("other-collation", "flag"),
@@ -74,18 +76,18 @@ fn moves(patroni: &Patroni) -> Vec<Move<'_>> {
         .saturating_sub(patroni.meta.name.value.as_str().len())
         .max(8);
     let parts = databases().map(|database| {
-        let mut part = as_part(database.name.as_str(), '-').to_ascii_lowercase();
+        let mut part = as_name_part(database.name.as_str(), '-').to_ascii_lowercase();
         part.truncate(longest);
         part
     });
-    let named = databases().zip(numbered(parts, '-', longest));
+    let named = databases().zip(make_unique(parts, '-', longest));
     let moves = named.filter_map(|(database, part)| {
         let suffix = format!("source-{part}-password");
         Some(Move {
             database,
             source: database.source.as_ref()?.value.parts(),
             secret: patroni.meta.secret(&suffix),
-            variable: checked(&as_part(&suffix, '_').to_ascii_uppercase()),
+            variable: checked(&as_name_part(&suffix, '_').to_ascii_uppercase()),
             ca_file: format!("source-{part}.crt"),
         })
     });
@@ -143,7 +145,7 @@ pub(super) fn with_scripts(
     let sources = moves.iter().map(|database_move| {
         (
             database_move.database.name.to_string(),
-            described(patroni, database_move, lowering),
+            move_config(patroni, database_move, lowering),
         )
     });
     let sources = Body::json(map([("sources", map(sources))]));
@@ -186,7 +188,7 @@ pub(super) fn with_scripts(
 }
 
 /// A move as the program reads it.
-fn described(patroni: &Patroni, database_move: &Move<'_>, lowering: &Lowering<'_>) -> Node {
+fn move_config(patroni: &Patroni, database_move: &Move<'_>, lowering: &Lowering<'_>) -> Node {
     let Move {
         database, source, ..
     } = database_move;
@@ -227,7 +229,7 @@ fn connection_string(
                 members.map(|member| Symbol::Outside(member.name.clone(), port.clone()).token()),
             )
         }
-        None if lowering.site.does(PlatformService::Balancing) => {
+        None if lowering.site.platform_provides(PlatformService::Balancing) => {
             lowering.addresses(&primary.component, &primary)
         }
         None => return Vec::new(),
@@ -237,7 +239,7 @@ fn connection_string(
     let (name, owner) = (&database.name, contents.owner(database));
     let password = SecretEncoding::Plain.variable(&contents.password(owner));
     let (cluster, target) = (&lowering.site.folder, lowering.target());
-    let is_encrypted = patroni.encryption(&lowering.site).is_used();
+    let is_encrypted = patroni.encryption(&lowering.site).clients_use_tls();
     let tls = if is_encrypted {
         "?sslmode=verify-ca&sslrootcert=ca.crt"
     } else {
@@ -257,11 +259,11 @@ fn connection_string(
 }
 
 /// Adds the alert for a move that has stalled, which `own.sh` reports.
-pub(super) fn watched(patroni: &Patroni, rules: RuleGroup) -> RuleGroup {
+pub(super) fn add_stall_alert(patroni: &Patroni, rules: RuleGroup) -> RuleGroup {
     if moves(patroni).is_empty() {
         return rules;
     }
-    const STALLED: &str = "the move of d has stalled";
+    const STALLED_ALERT: &str = "the move of d has stalled";
     let series =
         |what| format!("described_differences{{$job,instance=\"a\",server=\"x\",what=\"{what}\"}}");
     let expression = "max by (job, what) (described_differences{$job,what=~\"the move of .* has stalled\"}) == 1";
@@ -270,7 +272,7 @@ pub(super) fn watched(patroni: &Patroni, rules: RuleGroup) -> RuleGroup {
             "PostgreSQL: {{ $labels.what }}",
             "Before the switch, the source's disk fills up with WAL. After it, the way back falls behind. `cargo xtask move CLUSTER status` shows the cause.",
         )
-        .fires(&[(&series(STALLED), "1x60")], &[("job", "$name"), ("what", STALLED)])
+        .fires(&[(&series(STALLED_ALERT), "1x60")], &[("job", "$name"), ("what", STALLED_ALERT)])
         .silent(&[(&series("w"), "1x60")]);
     rules
         .procedures(&[("PostgresMoveStalled", "move-stuck")])
@@ -282,13 +284,13 @@ fn clients(server: &Name, database: &str, lowering: &Lowering<'_>) -> Vec<Name> 
     let is_here = |endpoint: &EndpointRef| {
         let behind = lowering
             .endpoint(endpoint)
-            .and_then(|candidate| candidate.behind.as_ref());
+            .and_then(|candidate| candidate.backend.as_ref());
         behind.unwrap_or(endpoint).component == *server
     };
-    let components = lowering.site.described.components.iter();
+    let components = lowering.site.description.components.iter();
     let clients = components.filter(|component| {
         let values = component.values();
-        let named = values.iter().flat_map(|value| value.inside());
+        let named = values.iter().flat_map(|value| value.resource_names());
         let named: Vec<&str> = named
             .filter_map(|(at, name, _)| is_here(at).then_some(name))
             .collect();
@@ -306,17 +308,17 @@ fn clients(server: &Name, database: &str, lowering: &Lowering<'_>) -> Vec<Name> 
 /// The procedures of all moves; none without one.
 pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let chinese = include_str!("move_in/runbook.zh.md.hbs");
-    data(patroni, lowering).map_or_default(|data| runbook(RUNBOOK, chinese, &data))
+    template_data(patroni, lowering).map_or_default(|data| runbook(RUNBOOK, chinese, &data))
 }
 
 /// The steps of `cargo xtask move`.
 pub(super) fn automate(patroni: &Patroni, lowering: &Lowering<'_>, details: &mut Details) {
-    if let Some(data) = data(patroni, lowering) {
+    if let Some(data) = template_data(patroni, lowering) {
         details.automate(&patroni.meta.name.value, RUNBOOK, &data);
     }
 }
 
-fn data(patroni: &Patroni, lowering: &Lowering<'_>) -> Option<Value> {
+fn template_data(patroni: &Patroni, lowering: &Lowering<'_>) -> Option<Value> {
     let name = &patroni.meta.name.value;
     let moves = moves(patroni);
     let (first, member) = (moves.first()?, lowering.members(name).first()?);
@@ -327,8 +329,8 @@ fn data(patroni: &Patroni, lowering: &Lowering<'_>) -> Option<Value> {
     Some(json!({
         "name": name,
         "member": member.name,
-        "choices": CHOICES.map(|(name, kind)| format!("{name}:{kind}?")).join(" "),
-        "chosen": CHOICES.map(|(name, _)| format!("{name}=<{name}>")).join(" "),
+        "choices": SHARED_PARAMETERS.map(|(name, kind)| format!("{name}:{kind}?")).join(" "),
+        "chosen": SHARED_PARAMETERS.map(|(name, _)| format!("{name}=<{name}>")).join(" "),
         "database": first.database.name.as_str(),
         "host": first.source.host.as_str(),
         "user": first.source.user,

@@ -9,7 +9,7 @@ use crate::model::Encryption;
 use crate::plan::{Details, DriftCheck, Procedure, quote_for_runbook, runbook};
 use crate::product::postgres::common::collation;
 use crate::product::postgres::common::copy;
-use crate::product::postgres::common::image::{POSTGRES, installed};
+use crate::product::postgres::common::image::{POSTGRES, patroni_release};
 use crate::product::postgres::patroni::configuration;
 use crate::product::postgres::patroni::{Patroni, REST, major, move_in, timelines};
 
@@ -20,22 +20,22 @@ const SCRIPTS: &str = "/etc/patroni";
 const STABLE_ON_ETCD_CHANGE_SINCE: [u64; 3] = [4, 0, 7];
 
 /// From this version on, Patroni drops lost slots by itself (release notes, #3659).
-const DROPS_SLOTS: [u64; 3] = [4, 1, 4];
+const DROPS_SLOTS_SINCE: [u64; 3] = [4, 1, 4];
 
 pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let members = lowering.peers(&patroni.meta.name.value, REST);
     let [first, others @ ..] = members.as_slice() else {
         return Vec::new();
     };
-    let version = installed(&patroni.meta, &POSTGRES, &lowering.site);
+    let version = patroni_release(&patroni.meta, &POSTGRES, &lowering.site);
     let is_synchronous = patroni.is_synchronous();
     let servers = super::Servers {
         patroni,
         group: &patroni.meta.name.value,
         base: &POSTGRES,
-        share: None,
+        citus_group: None,
     };
-    let is_quorum = configuration::quorum(&servers, &lowering.site).is_some();
+    let is_quorum = configuration::quorum_size(&servers, &lowering.site).is_some();
     let data = json!({
         "quorum": is_quorum,
         "confirms": is_synchronous && !others.is_empty(),
@@ -57,9 +57,9 @@ pub(super) fn operations(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<Proc
         // An author adds and removes hosts at the end.
         "last": members.last(),
         "before_last": members[..others.len()],
-        "reload": quote_for_runbook(["sh", "-c", &lowering.kill("HUP")]),
+        "reload": quote_for_runbook(["sh", "-c", &lowering.kill_command("HUP")]),
         "scope": configuration::scope(patroni, lowering.site.cluster),
-        "ttl": patroni.times(&lowering.site)[0].value.to_string(),
+        "ttl": patroni.timer_values(&lowering.site)[0].value.to_string(),
         "start": patroni.start_timeout(&lowering.site).to_string(),
         "hang": patroni.hang_timeout(&lowering.site),
         "synchronous": is_synchronous,
@@ -123,7 +123,7 @@ pub(super) fn member_list(group: &Name, lowering: &Lowering<'_>) -> DriftCheck {
 
 /// Whether somebody has to drop replication slots that are lost.
 pub(in crate::product) fn needs_slot_cleanup(version: &[u64]) -> bool {
-    version < &DROPS_SLOTS[..]
+    version < &DROPS_SLOTS_SINCE[..]
 }
 
 fn specific_procedures(data: &Value) -> Vec<Procedure> {

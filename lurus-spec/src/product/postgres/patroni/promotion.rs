@@ -45,7 +45,7 @@ impl Patroni {
         };
         Some(Promotion {
             description,
-            of: group.member_names().collect(),
+            members: group.member_names().collect(),
             tolerated_losses,
         })
     }

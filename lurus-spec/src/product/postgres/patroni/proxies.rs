@@ -1,6 +1,6 @@
 //! What members do with the proxies in front of them: they pause them for a switchover, and write through them as a probe.
 //!
-//! A proxy takes part by an endpoint named [`ROUTER`] or [`POOL`], and by an observer that opens its firewall to the members.
+//! A proxy takes part by an endpoint named [`ROUTER_ENDPOINT`] or [`POOL_ENDPOINT`], and by an observer that opens its firewall to the members.
 
 use std::any::Any;
 
@@ -21,18 +21,18 @@ use crate::product::postgres::patroni::shared_settings::MOUNT;
 use crate::yaml::{Node, map, seq};
 
 /// The control port of a proxy that routes connections.
-pub(in crate::product) const ROUTER: &str = "switchover-router";
+pub(in crate::product) const ROUTER_ENDPOINT: &str = "switchover-router";
 /// The console of a transaction pool.
-pub(in crate::product) const POOL: &str = "switchover-pool";
+pub(in crate::product) const POOL_ENDPOINT: &str = "switchover-pool";
 /// The variable with the password of both.
-pub(in crate::product) const VARIABLE: &str = "SWITCHOVER_PASSWORD";
+pub(in crate::product) const PASSWORD_VARIABLE: &str = "SWITCHOVER_PASSWORD";
 
 const SECRET: &str = "switchover-password";
 
 /// A platform moves its own address of the primary, and cannot be told to wait.
 pub(super) fn pauses_clients(patroni: &Patroni, site: &Site<'_>) -> bool {
-    (patroni.meta.hosts().len() > 1 || site.described.may_grow())
-        && !site.does(PlatformService::Balancing)
+    (patroni.meta.hosts().len() > 1 || site.description.may_grow())
+        && !site.platform_provides(PlatformService::Balancing)
 }
 
 pub(super) fn secret(patroni: &Patroni, site: &Site<'_>) -> Option<SecretDeclaration> {
@@ -45,7 +45,7 @@ pub(super) fn secret(patroni: &Patroni, site: &Site<'_>) -> Option<SecretDeclara
 
 /// The password with which this PostgreSQL pauses its proxies; `None` if it does not.
 pub(in crate::product) fn password(postgres: &PostgresRef, site: &Site<'_>) -> Option<SecretName> {
-    let all = site.described.components.iter();
+    let all = site.description.components.iter();
     let mut all = all.filter_map(|one| (one.as_ref() as &dyn Any).downcast_ref::<Patroni>());
     let patroni = all.find(|one| one.meta.name.value == *postgres.name())?;
     Some(secret(patroni, site)?.name)
@@ -53,18 +53,20 @@ pub(in crate::product) fn password(postgres: &PostgresRef, site: &Site<'_>) -> O
 
 /// The members come first: the primary restarts last, and so pauses the proxies while both have the old password.
 pub(super) fn rotation(patroni: &Patroni, lowering: &Lowering<'_>) -> Option<Rotation> {
-    let explains = Words::new(
+    let explanation = Words::new(
         "The proxies restart too, which drops their connections.",
         "各代理也会重启，其连接会断开。",
     );
-    let servers = super::changes::servers(std::slice::from_ref(&patroni.meta.name.value), lowering);
-    let mut rotation = servers.read_at_start(secret(patroni, &lowering.site)?.name, &explains);
+    let servers =
+        super::changes::rotation_servers(std::slice::from_ref(&patroni.meta.name.value), lowering);
+    let mut rotation =
+        servers.restart_rotation(secret(patroni, &lowering.site)?.name, &explanation);
     rotation.steps.push(RotationStep::RecreateClients);
     Some(rotation)
 }
 
-/// Lets the members reach a port of a proxy, as its [`ROUTER`] or [`POOL`].
-pub(in crate::product) fn admit(
+/// Lets the members reach a port of a proxy, as its [`ROUTER_ENDPOINT`] or [`POOL_ENDPOINT`].
+pub(in crate::product) fn allow_control_access(
     declaration: &mut Declaration,
     postgres: &PostgresRef,
     proxy: &impl ComponentRef,
@@ -77,14 +79,14 @@ pub(in crate::product) fn admit(
         port,
         Reach::Each,
     ));
-    let writes = (kind == ROUTER).then(|| postgres.primary());
+    let writes = (kind == ROUTER_ENDPOINT).then(|| postgres.primary());
     for endpoint in [EndpointRef::new(proxy, kind)].into_iter().chain(writes) {
-        observe(declaration, postgres, endpoint);
+        allow_probe_access(declaration, postgres, endpoint);
     }
 }
 
 /// Lets the members reach an endpoint. They probe it if it is for writes.
-pub(in crate::product) fn observe(
+pub(in crate::product) fn allow_probe_access(
     declaration: &mut Declaration,
     postgres: &PostgresRef,
     endpoint: EndpointRef,
@@ -96,7 +98,10 @@ pub(in crate::product) fn observe(
 }
 
 /// The endpoints of proxies that the members may reach.
-fn admitted<'a>(name: &'a Name, lowering: &Lowering<'a>) -> impl Iterator<Item = &'a EndpointRef> {
+fn reachable_endpoints<'a>(
+    name: &'a Name,
+    lowering: &Lowering<'a>,
+) -> impl Iterator<Item = &'a EndpointRef> {
     let observers = lowering
         .declarations()
         .flat_map(|(_, declaration)| &declaration.observers);
@@ -116,8 +121,8 @@ pub(super) fn with_scripts(
         return members;
     };
     let instances = |kind| {
-        let endpoints =
-            admitted(&patroni.meta.name.value, lowering).filter(|own| own.endpoint == kind);
+        let endpoints = reachable_endpoints(&patroni.meta.name.value, lowering)
+            .filter(|own| own.endpoint == kind);
         let entries = endpoints.filter_map(|endpoint| lowering.entry(endpoint));
         seq(entries.flat_map(|(group, port)| {
             // In the states before, a proxy may not have restarted with its certificate yet.
@@ -131,8 +136,8 @@ pub(super) fn with_scripts(
     };
     let proxies = map([
         ("member", Node::str(Symbol::OwnName.token())),
-        ("routers", instances(ROUTER)),
-        ("pools", instances(POOL)),
+        ("routers", instances(ROUTER_ENDPOINT)),
+        ("pools", instances(POOL_ENDPOINT)),
     ]);
     let files = [
         ("proxies.json", Body::json(proxies)),
@@ -145,9 +150,10 @@ pub(super) fn with_scripts(
     members.config[0]
         .files
         .extend(files.map(|(name, body)| ConfigFile::new(name, body, Cost::Nothing)));
-    members
-        .env
-        .insert(checked(VARIABLE), Symbol::Secret(secret.name).into());
+    members.env.insert(
+        checked(PASSWORD_VARIABLE),
+        Symbol::Secret(secret.name).into(),
+    );
     members
 }
 
@@ -170,8 +176,8 @@ pub(super) fn probes(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<ClientPr
     let Some(login) = login else {
         return Vec::new();
     };
-    let writable =
-        admitted(name, lowering).filter(|item| item.endpoint == POOL || item.endpoint == PRIMARY);
+    let writable = reachable_endpoints(name, lowering)
+        .filter(|item| item.endpoint == POOL_ENDPOINT || item.endpoint == PRIMARY);
     let entries: std::collections::BTreeSet<_> = writable
         .filter_map(|endpoint| lowering.entry(endpoint))
         .collect();

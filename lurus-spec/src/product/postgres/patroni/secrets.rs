@@ -39,10 +39,13 @@ const INTERNAL_SECRETS: [(&str, &str, &str, &str); 4] = [
 impl Patroni {
     /// Passwords of the server's roles, and of the roles that Patroni itself uses.
     pub(in crate::product) fn secrets(&self) -> impl Iterator<Item = SecretDeclaration> {
-        let own = INTERNAL_SECRETS.map(|(suffix, _, english, chinese)| {
+        let internal_secrets = INTERNAL_SECRETS.map(|(suffix, _, english, chinese)| {
             SecretDeclaration::new(&self.meta, suffix, Words::new(english, chinese))
         });
-        self.contents().secrets().into_iter().chain(own)
+        self.contents()
+            .secrets()
+            .into_iter()
+            .chain(internal_secrets)
     }
 
     /// The secrets that are passwords of roles in the database. Patroni reads the other one at each start.

@@ -14,7 +14,7 @@ pub(in crate::product) struct Servers<'a> {
     pub(in crate::product) group: &'a Name,
     pub(in crate::product) base: &'static Base,
     /// Their part of a database that several groups share.
-    pub(in crate::product) share: Option<CitusGroup<'a>>,
+    pub(in crate::product) citus_group: Option<CitusGroup<'a>>,
 }
 
 /// The part that a group has in a database of Citus.
@@ -24,13 +24,16 @@ pub(in crate::product) struct CitusGroup<'a> {
     pub(in crate::product) number: u32,
     pub(in crate::product) database: &'a SqlName,
     /// Every group that logs in to this one as the administrator.
-    pub(in crate::product) nodes: &'a [Name],
+    pub(in crate::product) admin_groups: &'a [Name],
 }
 
 impl Servers<'_> {
     /// The networks from which its own members connect, and the groups that share its database.
     pub(super) fn node_sources(&self, port: &str, lowering: &Lowering<'_>) -> Vec<Cidr> {
-        let nodes = self.share.as_ref().map_or(&[][..], |share| share.nodes);
+        let nodes = self
+            .citus_group
+            .as_ref()
+            .map_or(&[][..], |share| share.admin_groups);
         lowering.sources_where(self.group, port, |from| {
             from == self.group || nodes.contains(from)
         })

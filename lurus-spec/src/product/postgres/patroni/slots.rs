@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::component::{Check, Rule, View, at_each, did_you_mean};
+use crate::component::{Check, Rule, View, did_you_mean, label_origins};
 use crate::literal::{LiteralError, literal};
 use crate::model::Setting;
 use crate::product::postgres::common::SqlName;
@@ -91,15 +91,15 @@ uses it with `WITH (create_slot = false, slot_name = 'debezium')`. For Barman, w
 
 Without a logical slot, `wal_level = logical` only produces more WAL: remove it."#,
     source: "Patroni 4.1, dynamic configuration: slots; seen: a slot that is not described is dropped when its member restarts",
-    check: Check::Described(slots),
+    check: Check::Described(check_slots),
 };
 
-fn slots(view: &View<'_>, report: &mut Report) {
+fn check_slots(view: &View<'_>, report: &mut Report) {
     for (patroni, _) in view.all::<Patroni>() {
         let component = &patroni.meta.name.value;
         let databases = patroni.contents().databases();
         let mut levels = patroni.parameters.iter();
-        let level = levels.find(|set| set.value.is("wal_level"));
+        let level = levels.find(|set| set.value.has_name("wal_level"));
         let is_logical = |text: &str| text.eq_ignore_ascii_case("logical");
         let level = level.map(|set| (&set.origin, is_logical(set.value.value.as_str())));
         match (level, patroni.logical_slots.first()) {
@@ -175,7 +175,7 @@ fn slots(view: &View<'_>, report: &mut Report) {
             };
             let title = format!("slot `{name}` of `{component}` is described twice");
             let places = [first, origin].map(|origin| (origin, "here".to_owned()));
-            let finding = at_each(SLOTS.error(title), places);
+            let finding = label_origins(SLOTS.error(title), places);
             report.push(finding.help("give each consumer its own slot"));
         }
     }

@@ -8,20 +8,25 @@ use crate::plan::temporary_login::TemporaryLogin;
 /// PostgreSQL cuts longer names.
 const MAX_NAME_LENGTH: usize = 63;
 
-pub(super) fn all(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<(SecretName, TemporaryLogin)> {
+pub(super) fn temporary_logins(
+    patroni: &Patroni,
+    lowering: &Lowering<'_>,
+) -> Vec<(SecretName, TemporaryLogin)> {
     let contents = patroni.contents();
-    let pooler = contents.pooler(lowering).map(|login| login.user.as_str());
+    let pooler = contents
+        .pooler_login(lowering)
+        .map(|login| login.user.as_str());
     let logins = contents.logins(lowering).into_iter();
     let all = logins.filter_map(|(user, _, secret)| {
-        let temporary = format!("{user}_rotating");
+        let temporary_user = format!("{user}_rotating");
         // A member of a role does not get its REPLICATION attribute.
         let replicates = contents
-            .others()
+            .other_users()
             .any(|other| other.name.as_str() == user && other.replicates);
         if user == "monitor"
             || Some(user.as_str()) == pooler
             || replicates
-            || temporary.len() > MAX_NAME_LENGTH
+            || temporary_user.len() > MAX_NAME_LENGTH
         {
             return None;
         }
@@ -31,7 +36,7 @@ pub(super) fn all(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<(SecretName
                 "/etc/patroni/temporary-login.sh",
                 verb,
                 &user,
-                &temporary,
+                &temporary_user,
             ]
             .map(str::to_owned)
             .to_vec()
@@ -40,7 +45,7 @@ pub(super) fn all(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<(SecretName
             secret,
             TemporaryLogin {
                 user,
-                temporary,
+                temporary_user,
                 create,
                 check,
                 remove,
@@ -51,11 +56,11 @@ pub(super) fn all(patroni: &Patroni, lowering: &Lowering<'_>) -> Vec<(SecretName
 }
 
 /// A line of `pg_hba` that also admits the temporary logins of its users.
-pub(super) fn admitted(line: &str, logins: &[(SecretName, TemporaryLogin)]) -> String {
+pub(super) fn with_temporary_logins(line: &str, logins: &[(SecretName, TemporaryLogin)]) -> String {
     let mut words: Vec<String> = line.split(' ').map(str::to_owned).collect();
     for (_, login) in logins {
         if words[2].split(',').any(|user| user == login.user) {
-            words[2] += &format!(",{}", login.temporary);
+            words[2] += &format!(",{}", login.temporary_user);
         }
     }
     words.join(" ")

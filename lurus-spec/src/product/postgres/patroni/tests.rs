@@ -349,7 +349,7 @@ fn an_external_etcd_is_reached_with_tls_and_a_client_certificate() {
         .iter()
         .find(|one| one.name.as_str() == "pg")
         .unwrap();
-    assert!(members.tls.as_ref().unwrap().serves.is_some());
+    assert!(members.tls.as_ref().unwrap().server_certificate.is_some());
     assert!(
         members
             .env
@@ -644,7 +644,7 @@ fn quorum_commit_needs_three_members_and_patroni_4_and_comes_after_the_restarts(
             .find(|cost_entry| cost_entry.key.ends_with("_strict"))
             .unwrap();
         assert!(
-            matches!(&strict.cost, crate::plan::Cost::Steps(steps) if steps.last.is_some() == is_strict && steps.first.is_some() != is_strict)
+            matches!(&strict.cost, crate::plan::Cost::Steps(steps) if steps.post_command.is_some() == is_strict && steps.first.is_some() != is_strict)
         );
     }
 }

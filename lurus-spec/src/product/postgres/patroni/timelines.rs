@@ -16,7 +16,7 @@ pub(in crate::product::postgres) fn operations(
     lowering: &Lowering<'_>,
 ) -> Vec<Procedure> {
     let chinese = include_str!("timelines.zh.md.hbs");
-    data(name, groups, lowering).map_or_default(|data| runbook(ENGLISH, chinese, &data))
+    template_data(name, groups, lowering).map_or_default(|data| runbook(ENGLISH, chinese, &data))
 }
 
 pub(in crate::product::postgres) fn automate(
@@ -25,13 +25,13 @@ pub(in crate::product::postgres) fn automate(
     lowering: &Lowering<'_>,
     details: &mut Details,
 ) {
-    if let Some(data) = data(name, groups, lowering) {
+    if let Some(data) = template_data(name, groups, lowering) {
         details.automate(name, ENGLISH, &data);
     }
 }
 
 /// `None` without backups.
-fn data(name: &Name, groups: &[Name], lowering: &Lowering<'_>) -> Option<Value> {
+fn template_data(name: &Name, groups: &[Name], lowering: &Lowering<'_>) -> Option<Value> {
     let backups = lowering.site.backed_up_by(name)?;
     let first = &lowering.members(groups.first()?).first()?.name;
     let groups = groups.iter().map(|group| {

@@ -11,7 +11,7 @@ use crate::plan::{
     checked,
 };
 use crate::product::postgres::common::image::{
-    POSTGRES, dockerfile, of_server, without_anonymous_volume,
+    POSTGRES, dockerfile, server_image, without_anonymous_volume,
 };
 use crate::product::postgres::common::owners::{self, Databases};
 use crate::product::postgres::common::scripts::{self, MemberOptions};
@@ -44,7 +44,7 @@ pub(super) struct AccessList {
 
 /// The values for `server.sh.hbs`.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Start {
+pub(super) struct ServerScriptValues {
     /// The member that the description names as the primary.
     pub(super) primary: String,
     /// Its address and port.
@@ -55,39 +55,41 @@ pub(super) struct Start {
 }
 
 /// Where the configuration is mounted.
-pub(super) const MOUNT: &str = "/etc/postgresql";
+pub(super) const MOUNT_PATH: &str = "/etc/postgresql";
 
 /// The lines of `postgresql.conf` with what follows from the sizes, and what the author chose.
-fn chosen(streaming: &Streaming, sizes: &Sizes) -> Vec<String> {
+fn parameter_lines(streaming: &Streaming, sizes: &Sizes) -> Vec<String> {
     let cache = streaming.memory_share.as_ref().map(|_| {
         let mib = sizes.memory.bytes() / Size::mib(1).bytes();
-        settings::line("effective_cache_size", &format!("{}MB", mib / 4 * 3))
+        settings::conf_line("effective_cache_size", &format!("{}MB", mib / 4 * 3))
     });
-    let derived = settings::derived(sizes, &streaming.meta);
+    let derived = settings::derived_parameters(sizes, &streaming.meta);
     let statistics = streaming.query_statistics_or_default().value;
-    let needed = settings::for_extensions(&streaming.databases, &streaming.parameters, statistics)
-        .into_iter();
-    let needed = needed.map(|(name, value)| settings::line(name, &value));
+    let needed =
+        settings::extension_parameters(&streaming.databases, &streaming.parameters, statistics)
+            .into_iter();
+    let needed = needed.map(|(name, value)| settings::conf_line(name, &value));
     let parameters = derived
         .iter()
         .chain(&streaming.parameters)
         .map(|set| &set.value);
-    let parameters = parameters.filter(|parameter| !parameter.is(settings::LIBRARIES));
+    let parameters =
+        parameters.filter(|parameter| !parameter.has_name(settings::PRELOAD_PARAMETER));
     let lines = parameters
-        .map(|candidate| settings::line(candidate.name.as_str(), candidate.value.as_str()));
+        .map(|candidate| settings::conf_line(candidate.name.as_str(), candidate.value.as_str()));
     cache.into_iter().chain(lines).chain(needed).collect()
 }
 
 pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workload> {
     let meta = &streaming.meta;
     let name = &meta.name.value;
-    let sizes = streaming.sizes().on(&lowering.site);
+    let sizes = streaming.sizes().sizes_for(&lowering.site);
     let (contents, limits) = (streaming.contents(), streaming.limits(&sizes));
     let own_port = Symbol::OwnPort(SQL.into());
     let endpoint = lowering.endpoint(&streaming.reference().postgres().primary());
-    let holder = endpoint.and_then(Endpoint::holder);
+    let primary_member = endpoint.and_then(Endpoint::fixed_role_holder);
     let mut peers = lowering.peers(name, SQL).into_iter();
-    let primary = peers.find(|peer| Some(&peer.name) == holder);
+    let primary = peers.find(|peer| Some(&peer.name) == primary_member);
     let primary = primary.expect("a checked component has a primary");
     let state = lowering.site.encryption(name);
     let host = tls::connection_type(state);
@@ -104,15 +106,15 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
         // password is enough to show that clients are accepted. It cannot speak TLS, and sends no password.
         lines.push(format!("host monitor monitor {source} scram-sha-256"));
     }
-    lines.extend(contents.access(name, state, lowering));
+    lines.extend(contents.hba_lines(name, state, lowering));
     let list = template::render(
         "pg_hba.conf",
         include_str!("pg_hba.conf.hbs"),
         &AccessList { lines },
     );
-    let archive = archive::settings(meta, &lowering.site, name, MOUNT);
+    let archive = archive::settings(meta, &lowering.site, name, MOUNT_PATH);
     let served = tls::settings(state).into_iter();
-    let served = served.map(|(name, value)| settings::line(name, value));
+    let served = served.map(|(name, value)| settings::conf_line(name, value));
     let configuration = template::render(
         "postgresql.conf",
         include_str!("postgresql.conf.hbs"),
@@ -122,7 +124,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
             max_connections: limits.connections.value,
             shared_buffers: format!("{}MB", limits.cache.value.bytes() / Size::mib(1).bytes()),
             senders: meta.hosts().len().saturating_add(2).max(10),
-            chosen: chosen(streaming, &sizes)
+            chosen: parameter_lines(streaming, &sizes)
                 .into_iter()
                 .chain(served)
                 .collect(),
@@ -132,11 +134,12 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
     let start = template::render(
         "server.sh",
         include_str!("server.sh.hbs"),
-        &Start {
+        &ServerScriptValues {
             primary: primary.name.to_string(),
             host: primary.address,
             port: primary.port,
-            verified: (state.is_used()).then(|| tls::parameters(&Transport::of(state), ' ')),
+            verified: (state.clients_use_tls())
+                .then(|| tls::parameters(&Transport::of(state), ' ')),
         },
     );
     let file = |name: &'static str, text: String, cost| {
@@ -147,7 +150,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
         checked("REPLICATION_PASSWORD"),
         Symbol::Secret(meta.secret("replication-password")).into(),
     );
-    let exporter = monitoring::exporter(meta, name, &streaming.exporter(), lowering);
+    let exporter = monitoring::exporter(meta, name, &streaming.exporter_group(), lowering);
     // In a file of its own, because the servers read all but the first setting again while they run.
     let reloaded = archive.iter().skip(1);
     let reloaded: String = reloaded
@@ -155,11 +158,12 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
         .collect();
     let reloaded =
         (!archive.is_empty()).then(|| file("archive.conf", reloaded, Cost::signal("HUP")));
-    let built = meta.image.is_none() && streaming.image_name(&lowering.site) == POSTGRES.built;
+    let built =
+        meta.image.is_none() && streaming.image_name(&lowering.site) == POSTGRES.built_image;
     // A list of names, because a consumer of logical replication must not count as a standby.
     let names = lowering.members(name).iter();
     let names = Vec::from_iter(names.map(|member| format!("\"{}\"", member.name)));
-    let particulars = MemberOptions {
+    let member_options = MemberOptions {
         needs_standby: streaming.is_synchronous(),
         synchronous: format!("ANY 1 ({})", names.join(", ")),
         probe_timeout: None,
@@ -169,10 +173,10 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
         settings: None,
         databases: Databases::CreatedByMember,
     };
-    let kept = scripts::files(&contents, particulars, lowering);
+    let kept = scripts::files(&contents, member_options, lowering);
     // A platform routes reads to the members that are ready. Elsewhere, a stale standby still counts as running.
     let is_current = ["sh", "-c", r#"grep -qx none /tmp/stale && exec "$@""#, "sh"];
-    let by_platform = lowering.site.does(PlatformService::Balancing);
+    let by_platform = lowering.site.platform_provides(PlatformService::Balancing);
     let is_current = is_current.into_iter().filter(|_| by_platform);
     let mut members = Workload {
         build: dockerfile(&POSTGRES, &lowering.site).filter(|_| built),
@@ -188,7 +192,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
         .to_vec(),
         env,
         config: vec![ConfigDir {
-            mount: checked(MOUNT),
+            mount: checked(MOUNT_PATH),
             files: vec![
                 file("pg_hba.conf", list, Cost::signal("HUP")),
                 file(
@@ -211,7 +215,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
         }],
         key_costs: owners::key_costs(&contents, Databases::CreatedByMember),
         console: Some(console(&contents)),
-        migration_diagnosis: Some(scripts::lock_report(MOUNT)),
+        migration_diagnosis: Some(scripts::lock_report(MOUNT_PATH)),
         // Each replication scheme has its own volume name, so that it never takes data of another scheme for its own.
         volumes: vec![archive::volume("streaming-data", sizes.disk)],
         health: Some(Health::command(
@@ -224,11 +228,11 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
             ]),
             Duration::secs(120),
         )),
-        stop: sizes.stop(),
+        stop: sizes.stop_policy(),
         // The loop beside the server is a child of its own.
         init: true,
         scratch: vec![checked("/tmp"), checked("/var/run/postgresql")],
-        unprivileged: Some((999, 999)),
+        unprivileged_user: Some((999, 999)),
         ..lowering.workload(
             meta,
             name,
@@ -245,7 +249,7 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
     };
     if meta.image.is_none()
         && !built
-        && let Some((image, build)) = of_server(&lowering.site)
+        && let Some((image, build)) = server_image(&lowering.site)
     {
         (members.image, members.build) = (image, Some(build));
     }
@@ -254,6 +258,11 @@ pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workl
     members.config[0].files.extend(reloaded);
     members.config[0].files.extend(kept);
     let members = without_anonymous_volume(members);
-    let members = archive::archived(tls::served(members, lowering), meta, &sizes, lowering);
+    let members = archive::with_archive(
+        tls::with_certificates(members, lowering),
+        meta,
+        &sizes,
+        lowering,
+    );
     [members].into_iter().chain(exporter).collect()
 }

@@ -33,11 +33,11 @@ use crate::product::postgres::common::leftover::LEFTOVERS;
 use crate::product::postgres::common::{
     Contents, ExternalGuarantees, HaMode, Limits, PRIMARY, ParameterName, Postgres, REPLICA, SQL,
     Server, ServerParameter, Sizes, SqlDatabase, SqlName, SqlUser, UPGRADE, archive, database,
-    monitoring as postgres, refused, settings, tls, with_servers,
+    monitoring as postgres, rejected_inputs, settings, tls, with_servers,
 };
 use crate::report::Origin;
 
-pub(super) use check::HOLDER;
+pub(super) use check::PRIMARY_HOST;
 
 with_servers! {
     archive_port = "8432";
@@ -101,7 +101,7 @@ impl Streaming {
         let mut sources = wanted.chain(loaded);
         let is_packaged = sources.any(|source| matches!(source, Source::Packaged(_)));
         match is_packaged || site.backed_up_by(&self.meta.name.value).is_some() {
-            true => POSTGRES.built,
+            true => POSTGRES.built_image,
             false => POSTGRES.image,
         }
     }
@@ -118,12 +118,12 @@ impl Streaming {
     }
 
     /// The group of exporters.
-    fn exporter(&self) -> Name {
+    fn exporter_group(&self) -> Name {
         self.meta.derive("exporter")
     }
 
     /// The member that the description names as the primary, or `None` if its host is not one of the component's hosts.
-    fn holder<'m>(&self, members: &'m [GroupMember]) -> Option<&'m GroupMember> {
+    fn declared_primary<'m>(&self, members: &'m [GroupMember]) -> Option<&'m GroupMember> {
         match &self.primary {
             Some(set) => members.iter().find(|member| member.host == set.value),
             None => members.first(),
@@ -135,16 +135,18 @@ impl Component for Streaming {
     fn declare(&self, site: &Site<'_>) -> Declaration {
         let meta = &self.meta;
         let (port, origin) = self.port_or_default().into_parts();
-        let limits = self.limits(&self.sizes().on(site));
+        let limits = self.limits(&self.sizes().sizes_for(site));
         let archive = archive::port(meta, site, self.archive_port_or_default());
         let ports = [(SQL.into(), port, origin)].into_iter().chain(archive);
         let ports: Vec<(PortName, Port, Origin)> = ports.collect();
         let members = place(meta, site, limits.memory, &ports);
-        let holder = self.holder(&members).map(|member| member.name.clone());
-        let endpoints = self.contents().endpoints(limits.free, site);
+        let primary_member = self
+            .declared_primary(&members)
+            .map(|member| member.name.clone());
+        let endpoints = self.contents().endpoints(limits.client_connections, site);
         let endpoints = endpoints.map(|endpoint| Endpoint {
             role_holder: match &*endpoint.name {
-                PRIMARY => holder.clone().map(RoleHolder::By),
+                PRIMARY => primary_member.clone().map(RoleHolder::Fixed),
                 // The primary is never behind, so it can serve these reads too.
                 REPLICA => Some(RoleHolder::All),
                 _ => None,
@@ -166,12 +168,12 @@ impl Component for Streaming {
             // A lost primary is not replaced automatically.
             survival: vec![Survival::any(
                 Words::new("the primary that the description names", "描述中指定的主库"),
-                holder,
+                primary_member,
             )],
             groups: vec![Group {
                 peer_ports: vec![SQL.into()],
                 flushes: true,
-                ready: Some(Probe {
+                readiness: Some(Probe {
                     port: SQL.into(),
                     check: Ask::Tcp,
                 }),
@@ -185,11 +187,11 @@ impl Component for Streaming {
         }
         // All are passwords of roles, which the first start creates.
         let secrets = declaration.secrets.iter();
-        declaration.in_data = secrets.map(|secret| secret.name.clone()).collect();
+        declaration.data_secrets = secrets.map(|secret| secret.name.clone()).collect();
         archive::declare(&mut declaration, meta, site, name);
         probe::declare(&mut declaration, self, site);
         let port = self.exporter_port_or_default();
-        let exporters = postgres::exporters(meta, site, &self.exporter(), meta.hosts(), port);
+        let exporters = postgres::exporters(meta, site, &self.exporter_group(), meta.hosts(), port);
         if let Some(exporters) = exporters {
             let job = &exporters.name;
             let dashboard = Dashboard::new(name.as_str()).over(job, monitoring::panels());
@@ -216,12 +218,12 @@ impl Component for Streaming {
     }
 
     fn differs_in_development(&self) -> bool {
-        self.sizes().follow_hosts()
+        self.sizes().depends_on_hosts()
     }
 
     fn data(&self, site: &Site<'_>) -> Option<Data> {
-        let disk = self.sizes().on(site).disk;
-        Some(archive::data([self.meta.name.value.clone()], disk))
+        let disk = self.sizes().sizes_for(site).disk;
+        Some(archive::backup_data([self.meta.name.value.clone()], disk))
     }
 
     fn change_costs(&self, _inventory: &Inventory) -> ChangeCosts {
@@ -229,8 +231,8 @@ impl Component for Streaming {
     }
 
     fn changed_defaults(&self, _cluster: &Cluster) -> Vec<ChangedDefault> {
-        let relies = self.is_synchronous() && self.synchronous.is_none();
-        let synchronous = relies.then_some(super::common::SYNCHRONOUS);
+        let relies_on_default = self.is_synchronous() && self.synchronous.is_none();
+        let synchronous = relies_on_default.then_some(super::common::STREAMING_SYNCHRONOUS);
         super::common::changed_defaults(
             &self.parameters,
             &self.databases,
@@ -243,8 +245,8 @@ impl Component for Streaming {
         Speaks::Tls
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
-        tls::encrypted(std::slice::from_ref(&self.meta.name.value), lowering)
+    fn encryption_steps(&self, lowering: &Lowering<'_>) -> EncryptionState {
+        tls::encryption_state(std::slice::from_ref(&self.meta.name.value), lowering)
     }
 
     fn lower(&self, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -261,7 +263,7 @@ impl Component for Streaming {
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         let server = self.server(&lowering.site);
         super::common::guarantees::describe(&server, self.meta.hosts().len(), true, details);
-        details.probes.extend(probe::all(self, lowering));
+        details.probes.extend(probe::write_probes(self, lowering));
         operations::automate(self, lowering, details);
     }
 
@@ -272,12 +274,12 @@ impl Component for Streaming {
     fn refused(&self) -> Vec<&Refused> {
         let refusals = self.meta.refused.iter();
         refusals
-            .chain(refused(&self.databases, &self.users))
+            .chain(rejected_inputs(&self.databases, &self.users))
             .collect()
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
-        changes::comparisons(self, lowering)
+    fn drift_checks(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+        changes::drift_checks(self, lowering)
     }
 
     fn rotations(&self, lowering: &Lowering<'_>) -> Vec<Rotation> {

@@ -3,7 +3,7 @@
 
 use crate::component::monitoring::{Alert, Panel, RuleGroup, Severity, Unit};
 use crate::literal::{Duration, Name};
-use crate::product::postgres::common::monitoring::{self as postgres, line};
+use crate::product::postgres::common::monitoring::{self as postgres, time_series_panel};
 
 const SCOPE: &[(&str, &str)] = &[("job", "$name")];
 
@@ -102,7 +102,7 @@ pub(super) fn panels() -> [Panel; 3] {
                 "{{slot_name}}",
             )],
         ),
-        line(
+        time_series_panel(
             "Replication lag in bytes",
             Unit::Bytes,
             "max by (application_name) (pg_stat_replication_pg_wal_lsn_diff{$job})",

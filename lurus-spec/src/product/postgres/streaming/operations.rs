@@ -29,7 +29,7 @@ pub(super) fn operations(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<
 fn specific_procedures(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Procedure> {
     let primary = lowering
         .endpoint(&streaming.reference().postgres().primary())
-        .and_then(Endpoint::holder);
+        .and_then(Endpoint::fixed_role_holder);
     let members = lowering.members(&streaming.meta.name.value).iter();
     let (first, standbys): (Vec<_>, Vec<_>) =
         members.partition(|member| Some(&member.name) == primary);
@@ -39,9 +39,9 @@ fn specific_procedures(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Pr
         return Vec::new();
     };
     let (meta, parameters) = (&streaming.meta, &streaming.parameters);
-    let sizes = streaming.sizes().on(&lowering.site);
+    let sizes = streaming.sizes().sizes_for(&lowering.site);
     let data = json!({
-        "retained": settings::retained_wal(settings::SLOT_LIMIT, &sizes, meta, parameters),
+        "retained": settings::retained_wal(settings::SLOT_LIMIT_PARAMETER, &sizes, meta, parameters),
         "first": first,
         "new": new,
         "members": [first, new],

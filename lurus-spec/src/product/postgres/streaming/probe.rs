@@ -19,13 +19,13 @@ pub(super) fn declare(declaration: &mut Declaration, streaming: &Streaming, site
         let action = "Applications cannot connect or commit. `cargo xtask status` prints the error that they get.";
         let group = RuleGroup::of(name)
             .procedures(&[("PostgresWritesFail", "no-connections")])
-            .alert(probes::failing("PostgresWritesFail", action));
+            .alert(probes::probe_failure_alert("PostgresWritesFail", action));
         declaration.rule_groups.push(group);
     }
 }
 
 /// Each member writes through the proxy, as the owner of a database. Without a proxy, the primary writes through its socket.
-pub(super) fn all(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<ClientProbe> {
+pub(super) fn write_probes(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<ClientProbe> {
     let (name, contents) = (&streaming.meta.name.value, streaming.contents());
     let logins = contents.logins(lowering);
     let login = streaming.databases.iter().find_map(|database| {
@@ -53,9 +53,11 @@ pub(super) fn all(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<ClientP
     let primary = streaming.reference().postgres().primary();
     let members = lowering.members(name).iter();
     let Some((group, port)) = lowering.entry(&primary).filter(|(group, _)| *group != name) else {
-        let holder = lowering.endpoint(&primary).and_then(Endpoint::holder);
+        let primary_member = lowering
+            .endpoint(&primary)
+            .and_then(Endpoint::fixed_role_holder);
         return members
-            .filter(|member| Some(&member.name) == holder)
+            .filter(|member| Some(&member.name) == primary_member)
             .map(|member| {
                 write(
                     member,
@@ -70,8 +72,8 @@ pub(super) fn all(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<ClientP
     members
         .zip(proxies.iter().cycle())
         .map(|(member, any)| {
-            let near = proxies.iter().find(|proxy| proxy.host == member.host);
-            let proxy = lowering.peer(group, near.unwrap_or(any), port);
+            let local_proxy = proxies.iter().find(|proxy| proxy.host == member.host);
+            let proxy = lowering.peer(group, local_proxy.unwrap_or(any), port);
             write(
                 member,
                 &format!("a write through {group}"),

@@ -1,7 +1,7 @@
 //! Tests of PostgreSQL with streaming replication.
 
 use crate::component::Cluster;
-use crate::component::monitoring::EXPORTED;
+use crate::component::monitoring::METRICS_PORT_NAME;
 use crate::fixture::{NODES, cluster, codes, file, plan};
 use crate::literal::Name;
 use crate::model::{ImageRef, Loss};
@@ -10,7 +10,7 @@ use crate::product::backups::Backups;
 use crate::product::haproxy::HaProxy;
 use crate::product::pgbouncer::PgBouncer;
 use crate::product::postgres::streaming::Streaming;
-use crate::product::postgres::streaming::lower::{AccessList, Configuration, Start};
+use crate::product::postgres::streaming::lower::{AccessList, Configuration, ServerScriptValues};
 use crate::product::prometheus::Prometheus;
 use crate::template::check_against;
 
@@ -19,7 +19,7 @@ fn the_templates_read_what_they_are_given() {
     let list = AccessList {
         lines: vec![String::new()],
     };
-    let start = Start::default();
+    let start = ServerScriptValues::default();
     let configuration = Configuration {
         chosen: vec![String::new()],
         ..Configuration::default()
@@ -100,7 +100,10 @@ fn each_member_is_watched_where_metrics_are_collected() {
     assert!(exporters(&cluster).is_none());
     cluster.add(Prometheus::new("prometheus").on(NODES));
     let exporters = exporters(&cluster).expect("exporters");
-    let ports = exporters.members.iter().map(|member| member.port(EXPORTED));
+    let ports = exporters
+        .members
+        .iter()
+        .map(|member| member.port(METRICS_PORT_NAME));
     assert_eq!(
         ports.flatten().map(|port| port.get()).sum::<u16>(),
         3 * 9287

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::{Check, Declaration, GroupMember, Rule, View, ticked};
+use crate::component::{Check, Declaration, GroupMember, Rule, View, backticked};
 use crate::literal::Duration;
 use crate::model::{HostRef, Setting};
 use crate::product::redis::cluster::RedisCluster;
 use crate::product::redis::cluster::placement::MAX_NODES;
-use crate::product::redis::common::{BUFFERS, directive_check, eviction, server, tls};
+use crate::product::redis::common::{MIN_BUFFER_MEMORY, directive_check, eviction, server, tls};
 use crate::report::{Diagnostic, Origin, Report};
 
 /// The rules of this product, by code.
@@ -48,7 +48,7 @@ Members of a Redis Cluster communicate on a second port, the cluster bus port. I
 client port of a member is at most 55535. Each member uses the next port after that of the previous member: with \
 `.port(7001)` and six members, the client ports are 7001 to 7006 and the bus ports 17001 to 17006.",
     source: "Redis Cluster specification, cluster bus port; redis.conf, cluster-port",
-    check: Check::Described(buses_have_ports),
+    check: Check::Described(check_bus_ports),
 };
 
 const MEMORY_IS_ENOUGH: Rule = Rule {
@@ -67,7 +67,7 @@ A member uses up to 20 MiB of `max_memory` itself, mostly for the replication ba
 
 An `AllKeys` eviction policy gets a warning if a claim `recovers(…)` covers the data: an evicted key is in no later backup.",
     source: "Redis manual, persistence (copy-on-write) and redis.conf (maxmemory, client-output-buffer-limit); observed: with 64 MB of buffers and writes of 2.6 MB/s, synchronizing 150 MB at 1.5 MB/s never finishes",
-    check: Check::Described(memory_is_enough),
+    check: Check::Described(check_memory),
 };
 
 const MEMBERS_HAVE_TIME: Rule = Rule {
@@ -82,7 +82,7 @@ A failover takes up to about twice this time. Until then, the shard's keys can b
 
 Write `.node_timeout("5s")`, or leave it out."#,
     source: "redis.conf, cluster-node-timeout; Redis manual, latency: fork takes 10 ms and more for each GB",
-    check: Check::Described(members_have_time),
+    check: Check::Described(check_node_timeout),
 };
 
 const RELEASE_IS_KNOWN: Rule = Rule {
@@ -94,7 +94,7 @@ The cluster is formed with commands and configured with options that older relea
 file. Before 7.2, members with a plaintext bus redirect TLS clients to their plaintext ports, so encryption cannot be \
 turned on without downtime. Pin Redis 7 or later in `spec/images.toml`. An image whose tag is not a version is not checked.",
     source: "Redis 7.0 release notes; cluster.c of Redis 7.0 and 7.2",
-    check: Check::Described(release_is_known),
+    check: Check::Described(check_release),
 };
 
 const SHARDS_REMAIN: Rule = Rule {
@@ -108,7 +108,7 @@ remaining one is not a majority.
 To go from six shards to three, write `.emptied(3)`, apply it, and wait until the task that forms the cluster has \
 moved the keys. Then remove the emptied shards from the description, and `.emptied(3)` with them.",
     source: "Redis Cluster specification: replica election and promotion; masters without slots have no vote",
-    check: Check::Described(shards_remain),
+    check: Check::Described(check_shards_remain),
 };
 
 fn check_anti_affinity(view: &View<'_>, report: &mut Report) {
@@ -117,7 +117,7 @@ fn check_anti_affinity(view: &View<'_>, report: &mut Report) {
             report.push(alone);
             continue;
         }
-        let numbers = numbers(redis);
+        let numbers = count_errors(redis);
         // Placement is checked only if the size of the cluster is valid.
         if numbers.is_empty() {
             report.extend(manual_placement_errors(redis));
@@ -137,8 +137,8 @@ fn single_host_error(redis: &RedisCluster) -> Option<Diagnostic> {
     let [host] = on.value.as_slice() else {
         return None;
     };
-    let by_hand = !redis.placements.is_empty() || !redis.further_shards.is_empty();
-    (!by_hand).then(|| {
+    let manual = !redis.placements.is_empty() || !redis.further_shards.is_empty();
+    (!manual).then(|| {
         finding(format!(
             "the Redis Cluster `{}` cannot run on one host",
             redis.meta.name.value
@@ -148,17 +148,17 @@ fn single_host_error(redis: &RedisCluster) -> Option<Diagnostic> {
     })
 }
 
-fn numbers(redis: &RedisCluster) -> Vec<Diagnostic> {
+fn count_errors(redis: &RedisCluster) -> Vec<Diagnostic> {
     let name = &redis.meta.name;
     let origin = |set: &Option<Setting<u32>>| redis.meta.blame(set.as_ref());
-    let request = redis.wish();
+    let request = redis.placement_request();
     let mut findings = Vec::new();
     if request.shards < 3 {
         findings.push(
             finding(format!(
                 "`{}` has {} but needs at least 3",
                 name.value,
-                count(request.shards, "master")
+                pluralize(request.shards, "master")
             ))
             .primary(
                 origin(&redis.shards),
@@ -177,17 +177,20 @@ fn numbers(redis: &RedisCluster) -> Vec<Diagnostic> {
                 .help("write `.replicas(1)` or more"),
         );
     }
-    let nodes = u64::from(redis.all_shards()) * (u64::from(request.replicas) + 1);
+    let nodes = u64::from(redis.total_shards()) * (u64::from(request.replicas) + 1);
     if nodes > u64::from(MAX_NODES) {
         findings.push(
             finding(format!(
                 "`{}` has {nodes} members, more than Redis Cluster supports",
                 name.value
             ))
-            .primary(origin(&redis.shards), count(redis.all_shards(), "shard"))
+            .primary(
+                origin(&redis.shards),
+                pluralize(redis.total_shards(), "shard"),
+            )
             .primary(
                 origin(&redis.replicas),
-                count(request.replicas, "replica") + " each",
+                pluralize(request.replicas, "replica") + " each",
             )
             .help(format!(
                 "lower `.shards` or `.replicas` to have at most {MAX_NODES} members"
@@ -199,17 +202,17 @@ fn numbers(redis: &RedisCluster) -> Vec<Diagnostic> {
 
 fn manual_placement_errors(redis: &RedisCluster) -> Vec<Diagnostic> {
     let name = &redis.meta.name.value;
-    let request = redis.wish();
+    let request = redis.placement_request();
     let mut findings = Vec::new();
     let mut seen: BTreeMap<u32, &Origin> = BTreeMap::new();
     for Setting { value, origin } in request.manual {
         let shard = value.shard;
-        if !(1..=redis.all_shards()).contains(&shard) {
+        if !(1..=redis.total_shards()).contains(&shard) {
             findings.push(
                 finding(format!("`{name}` has no shard {shard}"))
                     .primary(
                         origin.clone(),
-                        format!("shards count from 1 to {}", redis.all_shards()),
+                        format!("shards count from 1 to {}", redis.total_shards()),
                     )
                     .help("place a shard that exists, or leave `.place` out"),
             );
@@ -251,7 +254,8 @@ fn colocation_errors(redis: &RedisCluster, declaration: &Declaration) -> Vec<Dia
         .group(name)
         .map_or(&[][..], |group| group.members.as_slice());
     let mut findings = Vec::new();
-    for (host, masters) in shared(members.iter().filter(|member| member.copy_of.is_none())) {
+    for (host, masters) in shared_hosts(members.iter().filter(|member| member.replica_of.is_none()))
+    {
         findings.push(
             with_placement_labels(
                 finding(format!(
@@ -259,16 +263,16 @@ fn colocation_errors(redis: &RedisCluster, declaration: &Declaration) -> Vec<Dia
                     masters.len()
                 )),
                 &masters,
-                format!("{} on {host}", both(&masters)),
+                format!("{} on {host}", names_phrase(&masters)),
             )
             .help(help_for_masters(redis)),
         );
     }
-    for (shard, master) in (1..).zip(members.iter().filter(|member| member.copy_of.is_none())) {
+    for (shard, master) in (1..).zip(members.iter().filter(|member| member.replica_of.is_none())) {
         let copies = members.iter().filter(|member| {
-            member.name == master.name || member.copy_of.as_ref() == Some(&master.name)
+            member.name == master.name || member.replica_of.as_ref() == Some(&master.name)
         });
-        for (host, copies) in shared(copies) {
+        for (host, copies) in shared_hosts(copies) {
             let with_master = copies[0].name == master.name;
             let text = if with_master {
                 format!(
@@ -276,7 +280,7 @@ fn colocation_errors(redis: &RedisCluster, declaration: &Declaration) -> Vec<Dia
                     master.name, copies[1].name
                 )
             } else {
-                format!("{} on {host}", both(&copies))
+                format!("{} on {host}", names_phrase(&copies))
             };
             findings.push(
                 with_placement_labels(
@@ -287,10 +291,10 @@ fn colocation_errors(redis: &RedisCluster, declaration: &Declaration) -> Vec<Dia
                     &copies,
                     text,
                 )
-                .help(if redis.wish().manual.is_empty() {
+                .help(if redis.placement_request().manual.is_empty() {
                     format!(
                         "name at least {} hosts in `.on(…)`, or lower `.replicas`",
-                        redis.wish().replicas.saturating_add(1)
+                        redis.placement_request().replicas.saturating_add(1)
                     )
                 } else {
                     ANTI_AFFINITY_HELP.to_owned()
@@ -306,21 +310,21 @@ fn help_for_masters(redis: &RedisCluster) -> String {
     if !redis.further_shards.is_empty() {
         return "name hosts without a master in `.further_shards([…])`".to_owned();
     }
-    let request = redis.wish();
+    let request = redis.placement_request();
     if !request.manual.is_empty() {
         return ANTI_AFFINITY_HELP.to_owned();
     }
     let shards = request.shards;
-    let more = format!("name at least {shards} hosts in `.on(…)`, one for each master");
+    let add_hosts_help = format!("name at least {shards} hosts in `.on(…)`, one for each master");
     let hosts: BTreeSet<&HostRef> = redis.meta.hosts().iter().collect();
     match hosts.len() {
-        0..3 => more,
-        fewer => format!("{more}, or write `.shards({fewer})`"),
+        0..3 => add_hosts_help,
+        fewer => format!("{add_hosts_help}, or write `.shards({fewer})`"),
     }
 }
 
 /// The hosts with more than one of these members.
-fn shared<'a>(
+fn shared_hosts<'a>(
     members: impl Iterator<Item = &'a GroupMember>,
 ) -> impl Iterator<Item = (HostRef, Vec<&'a GroupMember>)> {
     let mut by_host: BTreeMap<HostRef, Vec<&GroupMember>> = BTreeMap::new();
@@ -342,23 +346,23 @@ fn with_placement_labels(
     })
 }
 
-fn both(members: &[&GroupMember]) -> String {
+fn names_phrase(members: &[&GroupMember]) -> String {
     let names = members.iter().map(|member| &member.name);
-    format!("{} are", ticked(names))
+    format!("{} are", backticked(names))
 }
 
-fn count(number: u32, what: &str) -> String {
+fn pluralize(number: u32, what: &str) -> String {
     let plural = if number == 1 { "" } else { "s" };
     format!("{number} {what}{plural}")
 }
 
-fn shards_remain(view: &View<'_>, report: &mut Report) {
+fn check_shards_remain(view: &View<'_>, report: &mut Report) {
     for (redis, _) in view.all::<RedisCluster>() {
-        let (all, filled) = (redis.all_shards(), redis.filled_shards());
+        let (all, filled) = (redis.total_shards(), redis.populated_shards());
         // `L0208` reports a cluster that is too small anyway.
         if let Some(emptied) = redis.emptied.as_ref().filter(|_| all >= 3 && filled < 3) {
             let name = &redis.meta.name.value;
-            let kept = count(filled, "shard");
+            let kept = pluralize(filled, "shard");
             report.push(
                 SHARDS_REMAIN
                     .error(format!(
@@ -367,14 +371,16 @@ fn shards_remain(view: &View<'_>, report: &mut Report) {
                     .primary(emptied.origin.clone(), "these shards are emptied")
                     .help(match all {
                         3 => "leave `.emptied` out".to_owned(),
-                        more => format!("write `.emptied({})` or less", more - 3),
+                        add_hosts_help => {
+                            format!("write `.emptied({})` or less", add_hosts_help - 3)
+                        }
                     }),
             );
         }
     }
 }
 
-fn buses_have_ports(view: &View<'_>, report: &mut Report) {
+fn check_bus_ports(view: &View<'_>, report: &mut Report) {
     for (redis, declaration) in view.all::<RedisCluster>() {
         let name = &redis.meta.name.value;
         let members = declaration
@@ -385,7 +391,7 @@ fn buses_have_ports(view: &View<'_>, report: &mut Report) {
             Some((member, port, port.port.as_ref().err()?))
         });
         if let Some((member, port, why)) = refused {
-            let (option, last) = match port.name == tls::TLS {
+            let (option, last) = match port.name == tls::TLS_PORT {
                 true => ("tls_port", 65_535_usize),
                 false => ("port", 55_535),
             };
@@ -404,7 +410,7 @@ fn buses_have_ports(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn memory_is_enough(view: &View<'_>, report: &mut Report) {
+fn check_memory(view: &View<'_>, report: &mut Report) {
     for (redis, _) in view.all::<RedisCluster>() {
         let name = &redis.meta.name.value;
         let (limit, origin) = redis.memory_limit().into_parts();
@@ -417,7 +423,7 @@ fn memory_is_enough(view: &View<'_>, report: &mut Report) {
             true,
         ));
         let data = max_memory.value;
-        let needed = server::needed_memory(data, BUFFERS);
+        let needed = server::needed_memory(data, MIN_BUFFER_MEMORY);
         if limit >= needed {
             continue;
         }
@@ -439,12 +445,12 @@ fn memory_is_enough(view: &View<'_>, report: &mut Report) {
             )),
         };
         report.push(finding.note(format!(
-            "the data, 50% more for copy-on-write, and {BUFFERS} of buffers need {needed}"
+            "the data, 50% more for copy-on-write, and {MIN_BUFFER_MEMORY} of buffers need {needed}"
         )));
     }
 }
 
-fn members_have_time(view: &View<'_>, report: &mut Report) {
+fn check_node_timeout(view: &View<'_>, report: &mut Report) {
     for (redis, _) in view.all::<RedisCluster>() {
         let Some(set) = redis.node_timeout.as_ref() else {
             continue;
@@ -479,7 +485,7 @@ fn members_have_time(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn release_is_known(view: &View<'_>, report: &mut Report) {
+fn check_release(view: &View<'_>, report: &mut Report) {
     for (redis, declaration) in view.all::<RedisCluster>() {
         let name = match &redis.meta.image {
             Some(set) => Some(set.value.name()),

@@ -10,18 +10,18 @@ use crate::product::redis::common::tls;
 pub(super) fn probes(name: &Name, lowering: &Lowering<'_>) -> Vec<ClientProbe> {
     let state = lowering.site.encryption(name);
     let port = Symbol::OwnPort(tls::port(state).into()).token();
-    let client = [&tls::client(state)[..], &["-p", &port]].concat();
+    let client = [&tls::cli_command(state)[..], &["-p", &port]].concat();
     let write = inline_script(include_str!("probe.sh"), client);
-    probes::on_each_host(name, lowering, "a write to each shard", &write)
+    probes::per_host_probes(name, lowering, "a write to each shard", &write)
 }
 
 /// Adds the probe's alert, if hosts report their probes.
-pub(super) fn with_alert(group: RuleGroup, site: &Site<'_>) -> RuleGroup {
+pub(super) fn with_probe_alert(group: RuleGroup, site: &Site<'_>) -> RuleGroup {
     if !site.exports_host_metrics {
         return group;
     }
     let action = "Applications cannot write some or all keys. `cargo xtask status` names the master and prints its error.";
     group
         .procedures(&[("RedisWritesFail", "refused")])
-        .alert(probes::failing("RedisWritesFail", action))
+        .alert(probes::probe_failure_alert("RedisWritesFail", action))
 }

@@ -9,8 +9,8 @@ use crate::literal::Duration;
 use crate::localization::Words;
 use crate::model::Encryption;
 use crate::plan::{
-    Body, ClientAccess, ConfigDir, ConfigFile, Console, Cost, Health, Internal, Kind, Resources,
-    Steps, Stop, Symbol, Text, Workload, checked,
+    Body, ClientAccess, ConfigDir, ConfigFile, Console, Cost, Health, Kind, Resources, Steps, Stop,
+    Symbol, Text, Workload, WorkloadInternals, checked,
 };
 use crate::product::common::inline_script;
 use crate::product::redis::cluster::{BUS, RedisCluster, layout, membership, scaling};
@@ -41,7 +41,7 @@ pub(super) struct Configuration {
 
 /// The values for `form.sh.hbs`.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Task {
+pub(super) struct FormScriptValues {
     /// The words that call `redis-cli`.
     pub(super) cli: String,
     /// In seconds.
@@ -59,28 +59,36 @@ pub(super) struct Shard {
 }
 
 /// Hash slots of every Redis Cluster.
-const SLOTS: usize = 16_384;
+const HASH_SLOTS: usize = 16_384;
 
 pub(super) fn lower(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<Workload> {
-    let workloads = [members(redis, lowering), form(redis, lowering)];
+    let workloads = [
+        members_workload(redis, lowering),
+        form_cluster_task(redis, lowering),
+    ];
     let exporter = server::exporter(&redis.meta, lowering);
     workloads.into_iter().chain(exporter).collect()
 }
 
-fn caught_up(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<Text> {
+fn caught_up_check(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<Text> {
     let state = lowering.site.encryption(&redis.meta.name.value);
     let port = Symbol::OwnPort(tls::port(state).into()).token();
-    let client = tls::client(state);
+    let client = tls::cli_command(state);
     let client = client.iter().copied().chain(["-p", port.as_str()]);
     inline_script(include_str!("startup.sh"), client)
 }
 
-fn members(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
+fn members_workload(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
     let state = lowering.site.encryption(&redis.meta.name.value);
     let configuration = template::render(
         "redis.conf",
         include_str!("redis.conf.hbs"),
-        &configuration(redis, bind(lowering), state, redis.sync(&lowering.site)),
+        &configuration(
+            redis,
+            bind_addresses(lowering),
+            state,
+            redis.fsync_policy(&lowering.site),
+        ),
     );
     // Redis reads its configuration file only when it starts.
     let restart = Words::new(
@@ -88,29 +96,34 @@ fn members(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
         "每个分片一次一个成员，成员为主节点时不得变更：变更前在其从节点上执行 CLUSTER FAILOVER，变更后在其自身执行",
     );
     let port = Symbol::OwnPort(tls::port(state).into()).token();
-    let client = tls::client(state);
-    let own = [&client[..], &["-p", port.as_str()]].concat();
+    let client = tls::cli_command(state);
+    let local_client = [&client[..], &["-p", port.as_str()]].concat();
     let ping = client.iter().copied().chain(["-e", "-p", &port, "ping"]);
     let mut members = Workload {
         health: Some(Health {
             timeout: Duration::secs(3),
             ..Health::command(ping, Duration::secs(60))
         }),
-        leads: Some(server::is_master(&own)),
+        leads: Some(server::master_check_command(&local_client)),
         switchover: Some(inline_script(
             include_str!("switchover.sh"),
             std::iter::once(port.as_str()).chain(client.iter().copied()),
         )),
-        status: Some(server::summary(&own)),
-        membership: membership::contract(redis, lowering),
-        internal: Internal {
-            startup_check: Some(caught_up(redis, lowering)),
-            ..Internal::default()
+        status: Some(server::lag_summary_command(&local_client)),
+        membership: membership::membership_contract(redis, lowering),
+        internal: WorkloadInternals {
+            startup_check: Some(caught_up_check(redis, lowering)),
+            ..WorkloadInternals::default()
         },
         // `-c` follows each key to the master of its shard.
         console: Some(Console {
-            command: own.iter().copied().chain(["-c"]).map(Into::into).collect(),
-            writable: None,
+            command: local_client
+                .iter()
+                .copied()
+                .chain(["-c"])
+                .map(Into::into)
+                .collect(),
+            writable_check: None,
         }),
         stop: Stop {
             signal: None,
@@ -122,7 +135,7 @@ fn members(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
         // Members store each other's addresses.
         stable_address: true,
         resizing: Some(scaling::resizing(redis)),
-        tries: directive::validate_command(&redis.directives),
+        config_test: directive::validate_command(&redis.directives),
         ..server::workload(
             &redis.meta,
             lowering,
@@ -136,17 +149,17 @@ fn members(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
                 configuration,
                 tls::script(state, include_str!("start.sh.hbs")),
             ],
-            Cost::Steps(Steps::renewed(restart)),
+            Cost::Steps(Steps::rolling_restart(restart)),
         )
     };
-    let settle = membership::settle(redis, lowering);
+    let settle = membership::failback_script(redis, lowering);
     members.config[0].files.push(settle);
     members
 }
 
 /// The addresses on which a member listens: the one that its peers use, if the member has that address itself, and the
 /// loopback address for commands that run next to it.
-fn bind(lowering: &Lowering<'_>) -> String {
+fn bind_addresses(lowering: &Lowering<'_>) -> String {
     if lowering.listens_on_own_ip() {
         format!("{} 127.0.0.1", Symbol::OwnIp)
     } else {
@@ -172,7 +185,7 @@ pub(super) fn configuration(
         max_memory: redis.max_memory_or_default().value.bytes(),
         policy: server::config_value(redis.policy.as_ref(), Eviction::NoEviction),
         append_sync: sync.to_string(),
-        directives: directive::lines(&redis.directives),
+        directives: directive::config_lines(&redis.directives),
         replication: server::Replication::of(
             redis.max_memory_or_default().value,
             redis.memory_limit().value,
@@ -181,10 +194,10 @@ pub(super) fn configuration(
     }
 }
 
-fn form(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
+fn form_cluster_task(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
     let meta = &redis.meta;
-    let task = Task {
-        cli: tls::client(lowering.site.encryption(&meta.name.value)).join(" "),
+    let task = FormScriptValues {
+        cli: tls::cli_command(lowering.site.encryption(&meta.name.value)).join(" "),
         patience: 120,
         shards: shards(redis, lowering),
     };
@@ -204,7 +217,7 @@ fn form(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
             files: vec![ConfigFile::new(
                 "form.sh",
                 Body::Lines(script.into()),
-                scaling::cost_of_forming(redis),
+                scaling::layout_change_cost(redis),
             )],
         }],
         init: true,
@@ -227,15 +240,18 @@ fn shards(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<Shard> {
     let mut members: BTreeMap<u32, Vec<String>> = BTreeMap::new();
     let name = &redis.meta.name.value;
     let peers = lowering.peers(name, tls::port(lowering.site.encryption(name)));
-    for (copy, peer) in layout(redis.wish(), &lowering.site).iter().zip(&peers) {
+    for (copy, peer) in layout(redis.placement_request(), &lowering.site)
+        .iter()
+        .zip(&peers)
+    {
         members
             .entry(copy.shard)
             .or_default()
             .push(peer.to_string());
     }
-    let filled = usize::try_from(redis.filled_shards()).unwrap_or(usize::MAX);
+    let filled = usize::try_from(redis.populated_shards()).unwrap_or(usize::MAX);
     let count = members.len().min(filled);
-    let first_slot = |shard: usize| (shard * SLOTS + count / 2) / count;
+    let first_slot = |shard: usize| (shard * HASH_SLOTS + count / 2) / count;
     members
         .into_values()
         .enumerate()
@@ -258,9 +274,9 @@ pub(super) fn client_access(redis: &RedisCluster, lowering: &Lowering<'_>) -> Ve
     let password = Symbol::Secret(meta.secret("password"));
     contract.entry = contract
         .entry
-        .with("replicas", redis.wish().replicas)
+        .with("replicas", redis.placement_request().replicas)
         .with("password_env", password.token());
-    if state.is_used() {
+    if state.clients_use_tls() {
         contract.entry = contract.entry.with("tls", true);
     }
     vec![contract]

@@ -24,7 +24,7 @@ mod tests;
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::component::monitoring::exporters;
+use crate::component::monitoring::place_exporters;
 use crate::component::{
     ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, FailoverTime,
     Group, GroupMember, GroupPort, Login, Lowering, Need, Part, Reach, SecretDeclaration, Site,
@@ -40,7 +40,7 @@ use crate::plan::{
     Ask, ClientAccess, Details, DriftCheck, EncryptionState, Probe, Procedure, Rotation, Workload,
 };
 use crate::product::redis::common::{
-    AppendSync, BUFFERS, CLIENT, Eviction, RESERVED_CONNECTIONS, RedisDirective, backup,
+    AppendSync, CLIENT, Eviction, MIN_BUFFER_MEMORY, RESERVED_CONNECTIONS, RedisDirective, backup,
     changes as shared, directive, server, tls,
 };
 use crate::report::Origin;
@@ -174,18 +174,18 @@ impl RedisClusterRef {
 }
 
 /// What makes common drivers leave a silent node in time. The runbook and `docs/failover.md` have the same settings.
-const DRIVERS: &[&str] = &[
+const DRIVER_SETTINGS: &[&str] = &[
     "go-redis 9.18 or later: DialTimeout and ReadTimeout of 2s, DialerRetries: 1, ClusterStateReloadInterval of 5s",
     "redis-py 8: socket_timeout=2, socket_connect_timeout=2",
     "ioredis 6: redisOptions: { socketTimeout: 2000, connectTimeout: 2000 }",
 ];
 
 impl RedisCluster {
-    fn sync(&self, site: &Site<'_>) -> AppendSync {
+    fn fsync_policy(&self, site: &Site<'_>) -> AppendSync {
         AppendSync::of(self.append_sync.as_ref(), &self.meta, site)
     }
 
-    pub(in crate::product) fn pause(&self) -> FailoverTime {
+    pub(in crate::product) fn failover_pause(&self) -> FailoverTime {
         let timeout = self.node_timeout_or_default().value.as_millis();
         FailoverTime {
             steps: vec![
@@ -201,7 +201,7 @@ impl RedisCluster {
                 "timeouts of about 2 s and a prompt reload of the slots",
                 "约 2 秒的超时，并及时重新读取槽位",
             )),
-            drivers: DRIVERS,
+            drivers: DRIVER_SETTINGS,
             ..FailoverTime::default()
         }
     }
@@ -234,21 +234,21 @@ impl RedisCluster {
     }
 
     /// The number of all shards.
-    fn all_shards(&self) -> u32 {
+    fn total_shards(&self) -> u32 {
         let further = u32::try_from(self.further_shards.len()).unwrap_or(u32::MAX);
         self.shards_or_default().value.saturating_add(further)
     }
 
     /// The number of shards that hold keys: the first ones.
-    fn filled_shards(&self) -> u32 {
+    fn populated_shards(&self) -> u32 {
         let emptied = self.emptied_or_default().value;
-        self.all_shards().saturating_sub(emptied)
+        self.total_shards().saturating_sub(emptied)
     }
 
-    fn wish(&self) -> PlacementRequest<'_> {
+    fn placement_request(&self) -> PlacementRequest<'_> {
         PlacementRequest {
             shards: self.shards_or_default().value,
-            further: &self.further_shards,
+            added_masters: &self.further_shards,
             replicas: self.replicas_or_default().value,
             hosts: self.meta.hosts(),
             manual: &self.placements,
@@ -257,7 +257,7 @@ impl RedisCluster {
 
     fn memory_limit(&self) -> Setting<Size> {
         let data = self.max_memory_or_default();
-        server::memory_limit(&self.meta, &data, BUFFERS)
+        server::memory_limit(&self.meta, &data, MIN_BUFFER_MEMORY)
     }
 
     fn task(&self) -> Name {
@@ -274,11 +274,11 @@ impl RedisCluster {
         let ports = [
             (CLIENT, self.port_or_default(), 0),
             (BUS, self.port_or_default(), BUS_OFFSET),
-            (tls::TLS, self.tls_port_or_default(), 0),
+            (tls::TLS_PORT, self.tls_port_or_default(), 0),
         ];
         let open = ports
             .into_iter()
-            .filter(|(name, ..)| tls::listens(state, name));
+            .filter(|(name, ..)| tls::is_listening(state, name));
         open.map(|(name, first, above)| {
             let wanted = u64::from(first.value.get()) + u64::from(index - 1) + u64::from(above);
             let port = u16::try_from(wanted)
@@ -301,7 +301,8 @@ impl RedisCluster {
         let placed = meta.on.as_ref().map_or(&meta.name.origin, |on| &on.origin);
         let state = site.encryption(&meta.name.value);
         let memory = tls::with_tls_overhead(state, meta, self.memory_limit());
-        let copies: Vec<(u32, ShardReplica)> = (1..).zip(layout(self.wish(), site)).collect();
+        let copies: Vec<(u32, ShardReplica)> =
+            (1..).zip(layout(self.placement_request(), site)).collect();
         let masters = copies.iter().filter(|(_, copy)| copy.number == 0);
         let masters: BTreeMap<u32, u32> =
             masters.map(|(index, copy)| (copy.shard, *index)).collect();
@@ -315,7 +316,7 @@ impl RedisCluster {
                 ports: self.ports(index, state),
                 memory: memory.value,
                 memory_origin: memory.origin.clone(),
-                copy_of: masters
+                replica_of: masters
                     .get(&copy.shard)
                     .filter(|_| copy.number > 0)
                     .map(|master| self.member_name(*master)),
@@ -343,16 +344,16 @@ impl Component for RedisCluster {
         let name = &meta.name.value;
         let state = site.encryption(name);
         let members = self.members(site);
-        let masters = members.iter().filter(|member| member.copy_of.is_none());
+        let masters = members.iter().filter(|member| member.replica_of.is_none());
         // Without slots, a master has no vote, and nothing is lost with it.
-        let filled = usize::try_from(self.filled_shards()).unwrap_or(usize::MAX);
+        let filled = usize::try_from(self.populated_shards()).unwrap_or(usize::MAX);
         let masters = masters.take(filled);
         let masters: Vec<Name> = masters.map(|member| member.name.clone()).collect();
         let mut survival = Vec::new();
         for (shard, master) in (1..).zip(&masters) {
-            let copies = members
-                .iter()
-                .filter(|member| member.name == *master || member.copy_of.as_ref() == Some(master));
+            let copies = members.iter().filter(|member| {
+                member.name == *master || member.replica_of.as_ref() == Some(master)
+            });
             survival.push(Survival::any(
                 Words::new(
                     format!("a node of shard {shard}"),
@@ -375,19 +376,19 @@ impl Component for RedisCluster {
         // Each member has two bus connections to every other member, and they count as clients.
         let links = u32::try_from(count.saturating_sub(1))
             .map_or(u32::MAX, |others| others.saturating_mul(2));
-        let watched = site.monitored.then(|| {
+        let exporters = site.monitored.then(|| {
             let port = self.exporter_port_or_default();
             let exporter = meta.derive("exporter");
-            exporters(meta, site, &exporter, "redis-exporter", hosts, port)
+            place_exporters(meta, site, &exporter, "redis-exporter", hosts, port)
         });
         let servers = Group {
-            ready: Some(Probe {
+            readiness: Some(Probe {
                 port: tls::port(state).into(),
                 check: Ask::Tcp,
             }),
             // A replica copies from its master's client port.
             peer_ports: vec![BUS.into(), tls::port(state).into()],
-            flushes: self.sync(site) == AppendSync::Always,
+            flushes: self.fsync_policy(site) == AppendSync::Always,
             ..Group::new(name.clone(), members)
         };
         let groups = [tls::group(state, Some(BUS), servers), task];
@@ -405,26 +406,26 @@ impl Component for RedisCluster {
                     ),
                     ..Endpoint::new(CLIENT, "redis-cluster", name.clone(), CLIENT, Reach::Each)
                 }
-                .with_tls_port(state, tls::TLS),
+                .with_tls_port(state, tls::TLS_PORT),
             ],
             needs: vec![Need {
                 group: self.task(),
                 endpoint: EndpointRef::new(&self.reference(), CLIENT),
                 origin: meta.name.origin.clone(),
             }],
-            metrics: watched
+            metrics: exporters
                 .iter()
                 .map(|_| server::metrics(meta, state))
                 .collect(),
-            rule_groups: watched
+            rule_groups: exporters
                 .iter()
-                .map(|_| health::with_alert(monitoring::rules(name, count), site))
+                .map(|_| health::with_probe_alert(monitoring::rules(name, count), site))
                 .collect(),
-            dashboards: watched
+            dashboards: exporters
                 .iter()
                 .map(|_| monitoring::dashboard(name))
                 .collect(),
-            groups: groups.into_iter().chain(watched).collect(),
+            groups: groups.into_iter().chain(exporters).collect(),
             secrets: vec![SecretDeclaration::new(
                 meta,
                 "password",
@@ -447,9 +448,9 @@ impl Component for RedisCluster {
     }
 
     fn data(&self, site: &Site<'_>) -> Option<Data> {
-        let shards = u64::from(self.all_shards());
+        let shards = u64::from(self.total_shards());
         let size = self.max_memory_or_default().value.saturating_mul(shards);
-        Some(backup::data(
+        Some(backup::backup_data(
             size,
             self.reference().addresses(),
             site.encryption(&self.meta.name.value),
@@ -462,9 +463,9 @@ impl Component for RedisCluster {
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         let name = &self.meta.name.value;
-        let (sync, policy) = (self.sync(&lowering.site), self.policy.as_ref());
+        let (sync, policy) = (self.fsync_policy(&lowering.site), self.policy.as_ref());
         super::common::guarantees::describe(name, sync, policy, &self.directives, details);
-        let mut writer = details.about(name, Kind::Durability);
+        let mut writer = details.fact_writer(name, Kind::Durability);
         writer.ensures(&format!("replicas >= {}", self.replicas_or_default().value));
         details.probes.extend(health::probes(name, lowering));
         operations::automate(self, lowering, details);
@@ -478,12 +479,12 @@ impl Component for RedisCluster {
         operations::operations(self, lowering)
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
-        vec![changes::comparison(self, lowering)]
+    fn drift_checks(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+        vec![changes::drift_check(self, lowering)]
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
-        changes::encrypted(self, lowering)
+    fn encryption_steps(&self, lowering: &Lowering<'_>) -> EncryptionState {
+        changes::encryption_state(self, lowering)
     }
 
     fn rotations(&self, lowering: &Lowering<'_>) -> Vec<Rotation> {

@@ -3,7 +3,7 @@
 
 use crate::component::monitoring::{Alert, Dashboard, Panel, RuleGroup, Severity, Unit};
 use crate::literal::{Duration, Name};
-use crate::product::redis::common::server::{self, ONE};
+use crate::product::redis::common::server::{self, SERVER_LABELS};
 
 /// Alerts of a cluster with this number of members.
 pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
@@ -40,7 +40,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                 "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` shows which slots are \
                  not covered; start a node of that shard.",
             )
-            .fires(&[("redis_cluster_state{$job,instance=\"a\"}", "0x60")], ONE)
+            .fires(&[("redis_cluster_state{$job,instance=\"a\"}", "0x60")], SERVER_LABELS)
             .silent(&[("redis_cluster_state{$job,instance=\"a\"}", "1x60")]),
         )
         .alert(
@@ -54,7 +54,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                 "some Redis Cluster slots have no master, according to {{ $labels.instance }}",
                 "Commands on their keys fail. `redis-cli --cluster check` shows the shard; start one of its nodes.",
             )
-            .fires(&[("redis_cluster_slots_ok{$job,instance=\"a\"}", "10922x60")], ONE)
+            .fires(&[("redis_cluster_slots_ok{$job,instance=\"a\"}", "10922x60")], SERVER_LABELS)
             .silent(&[("redis_cluster_slots_ok{$job,instance=\"a\"}", "16384x60")]),
         )
         .alert(
@@ -63,10 +63,10 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
                     "Redis {{ $labels.instance }} does not know all members of its cluster",
                     "A member was removed, or has never joined. Rerun the task that forms the cluster to add it.",
                 )
-                .fires(&[("redis_cluster_known_nodes{$job,instance=\"a\"}", &fewer)], ONE)
+                .fires(&[("redis_cluster_known_nodes{$job,instance=\"a\"}", &fewer)], SERVER_LABELS)
                 .silent(&[("redis_cluster_known_nodes{$job,instance=\"a\"}", &all)]),
         )
-        .alert(server::link_down())
+        .alert(server::link_down_alert())
         .alert(
             Alert::new(
                 "RedisMastersColocated",
@@ -83,7 +83,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
             .fires(&[(&first, "1x60"), (&second, "1x60")], &of_host)
             .silent(&[(&first, "1x60"), (&follows, "1x60"), (&elsewhere, "1x60")]),
         )
-        .alert(server::without_replica())
+        .alert(server::no_replica_alert())
 }
 
 pub(super) fn dashboard(name: &Name) -> Dashboard {

@@ -16,7 +16,7 @@ pub(super) fn operations(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<P
     let (Some(first), Some(task)) = (peers.first(), tasks.first()) else {
         return Vec::new();
     };
-    let layout = layout(redis.wish(), &lowering.site);
+    let layout = layout(redis.placement_request(), &lowering.site);
     // Each member with its shard, and whether it leads when the cluster is formed.
     let placed = layout.iter().zip(&peers).zip(lowering.members(name));
     let placed: Vec<_> = placed
@@ -39,7 +39,7 @@ pub(super) fn operations(redis: &RedisCluster, lowering: &Lowering<'_>) -> Vec<P
     let masters: Vec<Value> = masters.collect();
     let timeout = redis.node_timeout_or_default().value;
     let data = json!({
-        "cli": tls::client(state).join(" "),
+        "cli": tls::cli_command(state).join(" "),
         "first": first,
         "replica": replicas().next().map_or(first, |(_, _, peer, _)| peer),
         "count": masters.len(),
@@ -65,7 +65,7 @@ pub(super) fn automate(redis: &RedisCluster, lowering: &Lowering<'_>, details: &
             "name": name,
             "task": task.name,
             "members": members,
-            "cli": tls::client(state).join(" "),
+            "cli": tls::cli_command(state).join(" "),
             "serves": runbook_script(include_str!("serves.sh")),
             "recover": runbook_script(include_str!("recover.sh")),
         });

@@ -46,7 +46,7 @@ pub(super) struct PlacementRequest<'a> {
     pub(super) shards: u32,
     pub(super) replicas: u32,
     /// The hosts of the masters of shards that were added later.
-    pub(super) further: &'a [Setting<HostRef>],
+    pub(super) added_masters: &'a [Setting<HostRef>],
     pub(super) hosts: &'a [HostRef],
     pub(super) manual: &'a [Setting<Placement>],
 }
@@ -58,10 +58,10 @@ pub(super) fn scale_out_cost(
     before: Option<&str>,
     after: Option<&str>,
 ) -> Option<ChangeCost> {
-    let more = after?.strip_prefix(before?)?;
-    (option == "on" && more.starts_with(", ")).then_some(ChangeCost {
+    let added_hosts = after?.strip_prefix(before?)?;
+    (option == "on" && added_hosts.starts_with(", ")).then_some(ChangeCost {
         cost: OptionCost::Procedure,
-        told: Some(
+        warning: Some(
             "replicas move to the new host and resynchronize there, which adds no room for keys; for that, leave `.on([…])` as it was, and name the host in `.further_shards([…])`",
         ),
     })
@@ -77,18 +77,18 @@ pub(super) const MAX_NODES: u32 = 1000;
 /// one. Among those hosts, the one with the fewest copies is chosen, and among equals the nearest one before the master's
 /// host. So no host holds two copies of a shard if there are at least as many hosts as copies.
 pub(super) fn layout(request: PlacementRequest<'_>, site: &Site<'_>) -> Vec<ShardReplica> {
-    let by_hand: BTreeMap<u32, &Setting<Placement>> = request
+    let manual: BTreeMap<u32, &Setting<Placement>> = request
         .manual
         .iter()
         .map(|placement| (placement.value.shard, placement))
         .collect();
-    let first = candidates(request.hosts, request.manual);
-    let further = request.further.iter().map(|set| set.value);
+    let first = candidate_hosts(request.hosts, request.manual);
+    let further = request.added_masters.iter().map(|set| set.value);
     let all: Vec<HostRef> = first.iter().copied().chain(further).collect();
-    let all = candidates(&all, request.manual);
+    let all = candidate_hosts(&all, request.manual);
     let copies = request.replicas.min(MAX_NODES).saturating_add(1);
     let shards = request.shards.min(MAX_NODES / copies.min(MAX_NODES));
-    let added = (shards.saturating_add(1)..).zip(request.further);
+    let added = (shards.saturating_add(1)..).zip(request.added_masters);
     let added: BTreeMap<u32, &Setting<HostRef>> = added.collect();
     let blocks = [
         ((1..=shards).collect(), &first),
@@ -98,14 +98,14 @@ pub(super) fn layout(request: PlacementRequest<'_>, site: &Site<'_>) -> Vec<Shar
     for (block, hosts) in blocks {
         for number in 0..copies {
             for shard in block.iter().copied() {
-                let by_hand = by_hand.get(&shard).and_then(|placement| {
+                let manual = manual.get(&shard).and_then(|placement| {
                     let at = usize::try_from(number).ok()?;
                     Some((*placement.value.hosts.get(at)?, &placement.origin))
                 });
                 let master = added.get(&shard).filter(|_| number == 0);
-                let wanted = by_hand.or_else(|| master.map(|set| (set.value, &set.origin)));
+                let wanted = manual.or_else(|| master.map(|set| (set.value, &set.origin)));
                 let wanted = wanted.map(|(host, origin)| (host, Some(origin.clone())));
-                let chosen = || choose(site, hosts, &pinned_at, (shard, number));
+                let chosen = || choose_host(site, hosts, &pinned_at, (shard, number));
                 let found = wanted.or_else(|| Some((chosen()?, None)));
                 pinned_at.extend(found.map(|(host, pinned_at)| ShardReplica {
                     shard,
@@ -120,11 +120,11 @@ pub(super) fn layout(request: PlacementRequest<'_>, site: &Site<'_>) -> Vec<Shar
 }
 
 /// These hosts without duplicates. If there are none, the hosts that were named by hand.
-fn candidates(hosts: &[HostRef], by_hand: &[Setting<Placement>]) -> Vec<HostRef> {
+fn candidate_hosts(hosts: &[HostRef], manual: &[Setting<Placement>]) -> Vec<HostRef> {
     let mut seen = BTreeSet::new();
     let hosts: Vec<HostRef> = if hosts.is_empty() {
-        let by_hand = by_hand.iter().flat_map(|placement| &placement.value.hosts);
-        by_hand.copied().collect()
+        let manual = manual.iter().flat_map(|placement| &placement.value.hosts);
+        manual.copied().collect()
     } else {
         hosts.to_vec()
     };
@@ -135,7 +135,7 @@ fn candidates(hosts: &[HostRef], by_hand: &[Setting<Placement>]) -> Vec<HostRef>
 }
 
 /// The host for a copy, beside those that are placed.
-fn choose(
+fn choose_host(
     site: &Site<'_>,
     hosts: &[HostRef],
     placed: &[ShardReplica],
@@ -152,10 +152,10 @@ fn choose(
     let from = hosts.iter().position(|host| *host == master).unwrap_or(0);
     let zones: BTreeSet<&Name> = of_shard().filter_map(|copy| zone(&copy.host)).collect();
     let nearest = hosts.iter().enumerate().min_by_key(|(at, host)| {
-        let on_it = |copy: &&ShardReplica| copy.host == **host;
-        let same_host = of_shard().filter(on_it).count();
+        let on_host = |copy: &&ShardReplica| copy.host == **host;
+        let same_host = of_shard().filter(on_host).count();
         let same_zone = zone(host).is_some_and(|zone| zones.contains(zone));
-        let load = placed.iter().filter(on_it).count();
+        let load = placed.iter().filter(on_host).count();
         let distance = (from + count - at - 1) % count;
         (same_host, same_zone, load, distance)
     });

@@ -17,7 +17,7 @@ pub(super) fn resizing(redis: &RedisCluster) -> Resizing {
                     "它们运行之后，{task} 会把它们加入集群；如有新分片，还会把应有份额的键移过去，客户端不受影响"
                 ),
             ),
-            most: None,
+            limit: None,
         }),
         leaving: MemberSteps {
             steps: Words::new(
@@ -26,7 +26,7 @@ pub(super) fn resizing(redis: &RedisCluster) -> Resizing {
                 ),
                 format!("只有在 {task} 对其每个分片都输出 `no slots` 之后，才能移除它们"),
             ),
-            most: Some((
+            limit: Some((
                 ResizeLimit::ForEach("emptied", usize::try_from(copies).unwrap_or(usize::MAX)),
                 Words::new(
                     format!(
@@ -43,7 +43,7 @@ pub(super) fn resizing(redis: &RedisCluster) -> Resizing {
 }
 
 /// The cost of another layout for the task that forms the cluster.
-pub(super) fn cost_of_forming(redis: &RedisCluster) -> Cost {
+pub(super) fn layout_change_cost(redis: &RedisCluster) -> Cost {
     let emptied = redis.emptied_or_default().value;
     if emptied == 0 {
         return Cost::Restart;

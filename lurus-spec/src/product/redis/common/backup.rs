@@ -6,9 +6,9 @@ use crate::model::Encryption;
 use crate::plan::checked;
 
 /// The data of these servers, which hold at most so much together.
-pub(in crate::product) fn data(size: Size, servers: EndpointRef, state: Encryption) -> Data {
+pub(in crate::product) fn backup_data(size: Size, servers: EndpointRef, state: Encryption) -> Data {
     let authority = state
-        .is_used()
+        .clients_use_tls()
         .then(|| (checked("REDIS_AUTHORITY"), servers.clone().ca_file()));
     let mut copier = Copier {
         file: "copies.py",

@@ -7,7 +7,7 @@ use crate::model::Meta;
 use crate::plan::{DriftCheck, Rotation, RotationStep};
 
 /// The comparison of a group of servers. Each shard names its members, as `compare.sh` reads them.
-pub(in crate::product) fn compared(
+pub(in crate::product) fn config_drift_check(
     what: Words,
     group: &Name,
     lowering: &Lowering<'_>,
@@ -28,24 +28,24 @@ pub(in crate::product) fn rotation(
     lowering: &Lowering<'_>,
     sentinels: bool,
 ) -> Rotation {
-    let explains = Words::new(
+    let explanation = Words::new(
         "Members accept both passwords until all clients have the new one, so no login fails. Each master switches over to a replica before it is recreated; writes pause for about 2 s.",
         "在所有客户端换用新口令之前，成员同时接受新旧两个口令，不会有登录被拒绝。每个主节点在重建之前先切换到从节点，写入暂停约 2 秒。",
     );
-    password_rotation(meta, lowering, explains, sentinels)
+    password_rotation(meta, lowering, explanation, sentinels)
 }
 
 /// How the password of a component's servers changes.
 pub(in crate::product) fn password_rotation(
     meta: &Meta,
     lowering: &Lowering<'_>,
-    explains: Words,
+    explanation: Words,
     sentinels: bool,
 ) -> Rotation {
     let members = lowering.members(&meta.name.value).iter();
     let members: Vec<Name> = members.map(|member| member.name.clone()).collect();
-    let tell = |says, what: &str| RotationStep::Exec {
-        says,
+    let exec_step = |description, what: &str| RotationStep::Exec {
+        description,
         members: members.clone(),
         command: ["sh", "/etc/redis/password.sh", what]
             .into_iter()
@@ -64,15 +64,15 @@ pub(in crate::product) fn password_rotation(
     );
     Rotation {
         secret: meta.secret("password"),
-        explains,
+        explanation,
         steps: vec![
-            tell(both, "both"),
+            exec_step(both, "both"),
             RotationStep::Recreate {
-                says: recreate,
+                description: recreate,
                 members: members.clone(),
             },
             RotationStep::RecreateClients,
-            tell(only, "new"),
+            exec_step(only, "new"),
         ],
     }
 }

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use crate::literal::{LiteralError, literal};
 use crate::model::Setting;
 use crate::plan::has_token_characters;
-use crate::product::redis::common::CLIENTS;
+use crate::product::redis::common::DEFAULT_MAX_CLIENTS;
 
 literal! {
     /// One line of `redis.conf`: `notify-keyspace-events Ex`.
@@ -36,13 +36,13 @@ impl RedisDirective {
 pub(super) const NO_FSYNC: &str = "no-appendfsync-on-rewrite";
 
 /// Those that replace a generated number, with its range. Members, monitoring and the limit of open files set that of `maxclients`.
-const NUMBERS: [(&str, RangeInclusive<u32>); 2] = [
+const NUMERIC_DIRECTIVES: [(&str, RangeInclusive<u32>); 2] = [
     ("maxclients", 1_000..=1_000_000),
     ("timeout", 0..=1_000_000),
 ];
 
 /// The directives that have an option.
-const OPTIONS: [(&str, &str); 7] = [
+const DIRECTIVES_WITH_OPTION: [(&str, &str); 7] = [
     ("appendfsync", "append_sync"),
     ("cluster-node-timeout", "node_timeout"),
     ("maxmemory", "max_memory"),
@@ -53,7 +53,7 @@ const OPTIONS: [(&str, &str); 7] = [
 ];
 
 /// Those that scripts set while a server runs, or with which it would not run as a container. The generated files have more.
-const MANAGED: [&str; 13] = [
+const MANAGED_DIRECTIVES: [&str; 13] = [
     "aclfile",
     "appenddirname",
     "appendfilename",
@@ -83,14 +83,14 @@ fn check(text: &str) -> Result<(), LiteralError> {
     if text.contains(char::is_control) || has_token_characters(text) {
         return refuse("write it on one line");
     }
-    if let Some((_, option)) = OPTIONS.iter().find(|(own, _)| *own == name) {
+    if let Some((_, option)) = DIRECTIVES_WITH_OPTION.iter().find(|(own, _)| *own == name) {
         return refuse(&format!("write `.{option}(…)` instead"));
     }
-    if let Some((_, range)) = NUMBERS.iter().find(|(own, _)| *own == name) {
-        let (least, most) = (range.start(), range.end());
+    if let Some((_, range)) = NUMERIC_DIRECTIVES.iter().find(|(own, _)| *own == name) {
+        let (min, max) = (range.start(), range.end());
         return match value.trim().parse::<u32>() {
             Ok(number) if range.contains(&number) => Ok(()),
-            Ok(_) | Err(_) => refuse(&format!("write a number from {least} to {most}")),
+            Ok(_) | Err(_) => refuse(&format!("write a number from {min} to {max}")),
         };
     }
     let is_for_clients = name == "client-output-buffer-limit"
@@ -111,11 +111,11 @@ pub(super) fn is_managed(name: &str) -> bool {
         let lines = templates.into_iter().flat_map(str::lines);
         lines.filter_map(|line| line.split(' ').next()).collect()
     });
-    MANAGED.contains(&name) || GENERATED.contains(name)
+    MANAGED_DIRECTIVES.contains(&name) || GENERATED.contains(name)
 }
 
 /// Of several lines with one name, Redis uses the last.
-pub(super) fn last<'d>(
+pub(super) fn last_directive<'d>(
     directives: &'d [Setting<RedisDirective>],
     name: &str,
 ) -> Option<&'d Setting<RedisDirective>> {
@@ -123,11 +123,11 @@ pub(super) fn last<'d>(
 }
 
 fn number(directives: &[Setting<RedisDirective>], name: &str) -> Option<u32> {
-    last(directives, name)?.value.value().parse().ok()
+    last_directive(directives, name)?.value.value().parse().ok()
 }
 
 pub(in crate::product) fn max_clients(directives: &[Setting<RedisDirective>]) -> u32 {
-    number(directives, "maxclients").unwrap_or(CLIENTS)
+    number(directives, "maxclients").unwrap_or(DEFAULT_MAX_CLIENTS)
 }
 
 /// In seconds; 0 is none.
@@ -136,9 +136,13 @@ pub(in crate::product) fn idle_timeout(directives: &[Setting<RedisDirective>]) -
 }
 
 /// The lines at the end of the file.
-pub(in crate::product) fn lines(directives: &[Setting<RedisDirective>]) -> Vec<String> {
+pub(in crate::product) fn config_lines(directives: &[Setting<RedisDirective>]) -> Vec<String> {
     let all = directives.iter().map(|set| &set.value);
-    let added = all.filter(|one| NUMBERS.iter().all(|(name, _)| *name != one.typed_name()));
+    let added = all.filter(|one| {
+        NUMERIC_DIRECTIVES
+            .iter()
+            .all(|(name, _)| *name != one.typed_name())
+    });
     added.map(ToString::to_string).collect()
 }
 
@@ -146,8 +150,8 @@ pub(in crate::product) fn lines(directives: &[Setting<RedisDirective>]) -> Vec<S
 pub(in crate::product) fn validate_command(
     directives: &[Setting<RedisDirective>],
 ) -> Option<Vec<String>> {
-    const TRY: &str = "redis-server /etc/redis/redis.conf --port 0 --tls-port 0 --tls-cluster no --tls-replication no --cluster-enabled no \
+    const VALIDATE_SCRIPT: &str = "redis-server /etc/redis/redis.conf --port 0 --tls-port 0 --tls-cluster no --tls-replication no --cluster-enabled no \
         --dir /dev/shm --appendonly no --unixsocket /dev/shm/try.sock --loglevel warning & \
         while kill -0 $! 2>/dev/null; do [ ! -S /dev/shm/try.sock ] || exit 0; sleep 0.1; done; exit 1";
-    (!directives.is_empty()).then(|| ["sh", "-c", TRY].map(str::to_owned).to_vec())
+    (!directives.is_empty()).then(|| ["sh", "-c", VALIDATE_SCRIPT].map(str::to_owned).to_vec())
 }

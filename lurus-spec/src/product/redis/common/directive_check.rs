@@ -8,7 +8,7 @@ use crate::product::redis::common::directive::{self, NO_FSYNC};
 use crate::report::Report;
 
 /// Directives that change neither replication, persistence nor access. A `*` at the end matches any text.
-const HARMLESS: &[&str] = &[
+const HARMLESS_DIRECTIVES: &[&str] = &[
     "acllog-max-len",
     "active-defrag-*",
     "active-expire-effort",
@@ -50,7 +50,7 @@ const HARMLESS: &[&str] = &[
 /// Why a directive needs a second look; `None` if it is harmless.
 fn risk(directive: &RedisDirective) -> Option<&'static str> {
     let (name, value) = (directive.name(), directive.value());
-    let is_listed = HARMLESS
+    let is_listed = HARMLESS_DIRECTIVES
         .iter()
         .any(|writer| match writer.strip_suffix('*') {
             Some(prefix) => name.starts_with(prefix),
@@ -87,7 +87,7 @@ pub(in crate::product) fn check(
     report: &mut Report,
 ) {
     let fatal = no_failover.and_then(|(directive, value)| {
-        directive::last(directives, directive).filter(|set| set.value.value() == value)
+        directive::last_directive(directives, directive).filter(|set| set.value.value() == value)
     });
     if let Some(set) = fatal {
         let title = format!("a directive turns off the failover of `{name}`");

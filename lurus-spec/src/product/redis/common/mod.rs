@@ -17,7 +17,7 @@ pub use directive::RedisDirective;
 pub use values::{AppendSync, Eviction};
 
 /// Maximum number of simultaneous clients of one server (`maxclients`), unless a directive sets it.
-pub(in crate::product) const CLIENTS: u32 = 10_000;
+pub(in crate::product) const DEFAULT_MAX_CLIENTS: u32 = 10_000;
 
 /// Connections of a server that are reserved for operators, exporters and replicas.
 pub(in crate::product) const RESERVED_CONNECTIONS: u32 = 32;
@@ -26,4 +26,4 @@ pub(in crate::product) const RESERVED_CONNECTIONS: u32 = 32;
 pub(in crate::product) const CLIENT: &str = "client";
 
 /// The least memory for buffers. A single server needs no more, because nobody copies its data but the backups.
-pub(in crate::product) const BUFFERS: Size = Size::mib(64);
+pub(in crate::product) const MIN_BUFFER_MEMORY: Size = Size::mib(64);

@@ -6,7 +6,8 @@ use std::fmt::Display;
 use serde::Serialize;
 
 use crate::component::monitoring::{
-    Alert, EXPORTED, Metrics, Panel, ProbeTarget, RuleGroup, Severity, Unit, exporter_resources,
+    Alert, METRICS_PORT_NAME, Metrics, Panel, ProbeTarget, RuleGroup, Severity, Unit,
+    exporter_resources,
 };
 use crate::component::{Lowering, Rule};
 use crate::literal::{Duration, Name, Size};
@@ -15,19 +16,19 @@ use crate::model::{ChangeCost, Encryption, Meta, OptionDoc, Setting, Upgrade, Ve
 use crate::plan::{
     Body, ConfigDir, ConfigFile, Cost, Resources, Symbol, Text, Tls, Volume, Workload, checked,
 };
-use crate::product::redis::common::{BUFFERS, CLIENT, tls};
+use crate::product::redis::common::{CLIENT, MIN_BUFFER_MEMORY, tls};
 use crate::report::Diagnostic;
 
 /// Servers read the data of all earlier releases, and of no later one.
 pub(in crate::product) const UPGRADE: Upgrade = Upgrade {
     image: "redis",
-    mark: "",
-    step: VersionStep::NeverBack,
+    version_prefix: "",
+    max_step: VersionStep::NoDowngrade,
     instead: "Redis cannot load data written by a newer version: keep the newer image, or restore a backup into empty volumes",
 };
 
 /// The command that succeeds in a master, given the words that call the client for the member itself.
-pub(in crate::product) fn is_master(client: &[&str]) -> Vec<Text> {
+pub(in crate::product) fn master_check_command(client: &[&str]) -> Vec<Text> {
     let line = format!(
         "case $({} role) in master*) ;; slave*) exit 1 ;; *) exit 75 ;; esac",
         client.join(" ")
@@ -36,10 +37,10 @@ pub(in crate::product) fn is_master(client: &[&str]) -> Vec<Text> {
 }
 
 /// The command with which a master tells `status` how far behind its slowest replica is.
-pub(in crate::product) fn summary(client: &[&str]) -> Vec<Text> {
-    const READ: &str = r#"NR == 1 { role = $1 } NR == 2 { own = $1 } NR > 2 && NR % 3 == 2 && own - $1 > lag { lag = own - $1 }
+pub(in crate::product) fn lag_summary_command(client: &[&str]) -> Vec<Text> {
+    const ROLE_AWK_SCRIPT: &str = r#"NR == 1 { role = $1 } NR == 2 { own = $1 } NR > 2 && NR % 3 == 2 && own - $1 > lag { lag = own - $1 }
 END { if (role == "master") print "master" (NR > 4 ? "; lag: " lag + 0 " bytes" : ""); else if (role != "slave") exit 1 }"#;
-    let line = format!("{} role | awk '{READ}'", client.join(" "));
+    let line = format!("{} role | awk '{ROLE_AWK_SCRIPT}'", client.join(" "));
     vec!["sh".into(), "-c".into(), line.into()]
 }
 
@@ -47,10 +48,10 @@ END { if (role == "master") print "master" (NR > 4 ? "; lag: " lag + 0 " bytes" 
 pub(in crate::product) const USER: &str = "999:999";
 
 /// What a server takes up of its `maxmemory` by itself: about 1 MB, and a little for each client.
-const OVERHEAD: Size = Size::mib(4);
+const MEMORY_OVERHEAD: Size = Size::mib(4);
 
 /// The log of the newest writes, for replicas that were cut off for a moment. It counts as data.
-const BACKLOG: Size = Size::mib(16);
+const REPLICATION_BACKLOG: Size = Size::mib(16);
 
 /// The finding for data without a limit, and for a limit that leaves no room for keys. Redis reads a `maxmemory` of 0 as none, and is
 /// killed when the container is full.
@@ -61,8 +62,8 @@ pub(in crate::product) fn memory_too_small(
     has_replicas: bool,
 ) -> Option<Diagnostic> {
     let taken = match has_replicas {
-        true => OVERHEAD.saturating_add(BACKLOG),
-        false => OVERHEAD,
+        true => MEMORY_OVERHEAD.saturating_add(REPLICATION_BACKLOG),
+        false => MEMORY_OVERHEAD,
     };
     let (title, why) = if data.value.bytes() == 0 {
         let why = "Redis reads 0 as no limit".to_owned();
@@ -82,7 +83,7 @@ pub(in crate::product) fn memory_too_small(
 
 /// The memory for what clients write while a replica copies this much data. A replica that needs more is cut off, and begins again:
 /// for ever, if clients go on. The limit of Redis itself, 256 MB, is enough for a few GB on a fast network.
-pub(in crate::product) fn buffers(data: Size) -> Size {
+pub(in crate::product) fn buffer_memory(data: Size) -> Size {
     Size::of_bytes(data.bytes() / 8).max(Size::mib(256))
 }
 
@@ -118,12 +119,12 @@ impl Replication {
     /// The buffers take at most half of what this memory limit leaves beside the data. Pages that are written to while a replica copies
     /// the data exist twice, and need the rest: without it, the server would be killed.
     pub(in crate::product) fn of(data: Size, limit: Size, min_replicas: u32) -> Self {
-        let beside = limit.bytes().saturating_sub(data.bytes());
-        let room = Size::of_bytes(beside / 2).max(BUFFERS);
+        let spare_bytes = limit.bytes().saturating_sub(data.bytes());
+        let room = Size::of_bytes(spare_bytes / 2).max(MIN_BUFFER_MEMORY);
         Self {
             ip: Symbol::OwnIp.token(),
-            backlog: BACKLOG.bytes(),
-            buffers: room.min(buffers(data)).bytes(),
+            backlog: REPLICATION_BACKLOG.bytes(),
+            buffers: room.min(buffer_memory(data)).bytes(),
             min_replicas,
         }
     }
@@ -142,7 +143,7 @@ pub(in crate::product) fn shrink_cost(
     let size = |said: Option<&str>| said.unwrap_or(usual).parse::<Size>().ok();
     (size(after)? < size(before)?).then_some(ChangeCost {
         cost: room.cost,
-        told: Some(
+        warning: Some(
             "a member that already stores more rejects writes or evicts keys, depending on its policy; first check `used_memory` with `redis-cli -p PORT info memory` on each member",
         ),
     })
@@ -169,13 +170,16 @@ pub(in crate::product) fn workload(
     let name = &meta.name.value;
     let state = lowering.site.encryption(name);
     let limit = tls::with_tls_overhead(state, meta, limit);
-    let reload = Cost::Reload(tls::reload());
+    let reload = Cost::Reload(tls::reload_command());
     let mut files = lowering.certified(name, reload.clone(), reload);
-    if let Some(serves) = files.as_mut().and_then(|files| files.serves.as_mut()) {
+    if let Some(serves) = files
+        .as_mut()
+        .and_then(|files| files.server_certificate.as_mut())
+    {
         // A proxy in front verifies this name: it cannot verify addresses.
         serves.names.push(name.to_string());
     }
-    let ports = [CLIENT, tls::TLS].into_iter();
+    let ports = [CLIENT, tls::TLS_PORT].into_iter();
     // Operators' commands read these scripts anew each time.
     let script = |name: &'static str, text: &str| {
         ConfigFile::new(
@@ -218,7 +222,7 @@ pub(in crate::product) fn workload(
             size: data.value.saturating_mul(3),
         }],
         published: ports
-            .filter(|port| tls::listens(state, port))
+            .filter(|port| tls::is_listening(state, port))
             .map(Into::into)
             .collect(),
         tls: files,
@@ -243,7 +247,7 @@ pub(in crate::product) fn metrics(meta: &Meta, state: Encryption) -> Metrics {
         probe_target: Some(ProbeTarget {
             group: name.clone(),
             port: tls::port(state).into(),
-            scheme: if state.is_used() {
+            scheme: if state.clients_use_tls() {
                 "rediss://"
             } else {
                 "redis://"
@@ -252,7 +256,7 @@ pub(in crate::product) fn metrics(meta: &Meta, state: Encryption) -> Metrics {
         ..Metrics::new(
             name,
             &meta.derive("exporter"),
-            EXPORTED,
+            METRICS_PORT_NAME,
             "redis_exporter 1.88.0",
             include_str!("metrics.tsv"),
         )
@@ -260,7 +264,8 @@ pub(in crate::product) fn metrics(meta: &Meta, state: Encryption) -> Metrics {
 }
 
 /// The labels of an alert about one server.
-pub(in crate::product) const ONE: &[(&str, &str)] = &[("job", "$name"), ("instance", "a")];
+pub(in crate::product) const SERVER_LABELS: &[(&str, &str)] =
+    &[("job", "$name"), ("instance", "a")];
 
 /// Recordings and alerts of every server. `down` and `action` say what it means when one does not answer.
 pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGroup {
@@ -269,7 +274,7 @@ pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGr
     let limit = "redis_memory_max_bytes{$job,instance=\"a\"}";
     RuleGroup::of(name)
         .procedures(&[("RedisRejectedConnections", "refused"), ("RedisExporterDown", "exporter-down"), ("RedisMemoryHigh", "refused"), ("RedisPersistenceFailing", "refused"), ("RedisRejectsWrites", "refused")])
-        .alert(rejects_writes())
+        .alert(rejected_writes_alert())
         .record("job:redis_up:sum", "sum by (job) (redis_up{$job})")
         .record(
             "job:redis_memory_used_bytes:sum",
@@ -301,7 +306,7 @@ pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGr
                 "At the limit, it rejects writes or evicts keys, depending on its policy. Find the largest keys with `redis-cli \
                  --bigkeys`, or raise `.max_memory(…)`.",
             )
-            .fires(&[(used, "95x60"), (limit, "100x60")], ONE)
+            .fires(&[(used, "95x60"), (limit, "100x60")], SERVER_LABELS)
             .silent(&[(used, "50x60"), (limit, "100x60")]),
         )
         .alert(
@@ -315,7 +320,7 @@ pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGr
                 "Redis {{ $labels.instance }} rejects client connections",
                 "It has reached `maxclients`. `redis-cli client list` shows the connected clients; look for connection pools without a limit.",
             )
-            .fires(&[("redis_rejected_connections_total{$job,instance=\"a\"}", "0+1x60")], ONE)
+            .fires(&[("redis_rejected_connections_total{$job,instance=\"a\"}", "0+1x60")], SERVER_LABELS)
             .silent(&[("redis_rejected_connections_total{$job,instance=\"a\"}", "5x60")]),
         )
         .alert(
@@ -329,7 +334,7 @@ pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGr
                 "Redis {{ $labels.instance }} cannot write its data to disk",
                 "A restart would lose the unsaved data. Check the free space on its volume, and its log.",
             )
-            .fires(&[("redis_aof_last_write_status{$job,instance=\"a\"}", "0x60")], ONE)
+            .fires(&[("redis_aof_last_write_status{$job,instance=\"a\"}", "0x60")], SERVER_LABELS)
             .silent(&[
                 ("redis_aof_last_write_status{$job,instance=\"a\"}", "1x60"),
                 ("redis_rdb_last_bgsave_status{$job,instance=\"a\"}", "1x60"),
@@ -338,13 +343,13 @@ pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGr
         .alert(
             Alert::new("RedisDown", Severity::Critical, Duration::minutes(1), "redis_up{$job} == 0")
                 .says(down, action)
-                .fires(&[(up, "0x60")], &[ONE, &[("host", "h")]].concat())
+                .fires(&[(up, "0x60")], &[SERVER_LABELS, &[("host", "h")]].concat())
                 .silent(&[(up, "1x60")]),
         )
 }
 
 /// The alert for a server that is full, or cannot write its file. The probe's write needs no memory, and so passes on a full server.
-fn rejects_writes() -> Alert {
+fn rejected_writes_alert() -> Alert {
     let (errors, up) = (
         "redis_errors_total{$job,instance=\"a\",err=\"OOM\"}",
         "redis_up{$job,instance=\"a\"}",
@@ -361,12 +366,12 @@ fn rejects_writes() -> Alert {
             "It has reached `.max_memory(…)` and can evict nothing, or it cannot write to its disk. `redis-cli info errorstats` counts the \
              first as `OOM`, and the second as `MISCONF`.",
         )
-        .fires(&[(errors, "1+1x60"), (up, "1x60")], ONE)
+        .fires(&[(errors, "1+1x60"), (up, "1x60")], SERVER_LABELS)
         .silent(&[(errors, "5x60"), (up, "1x60")])
 }
 
 /// The alert for a replica that has lost its master.
-pub(in crate::product) fn link_down() -> Alert {
+pub(in crate::product) fn link_down_alert() -> Alert {
     let link =
         "redis_master_link_up{$job,instance=\"a\",host=\"h\",master_host=\"m\",master_port=\"1\"}";
     Alert::new(
@@ -380,12 +385,12 @@ pub(in crate::product) fn link_down() -> Alert {
         "Replication lag is growing, and a replica with stale data cannot be promoted. Check the network between the two, and \
          both logs: they also show whether the replication buffer overflows.",
     )
-    .fires(&[(link, "0x60")], &[ONE, &[("host", "h")]].concat())
+    .fires(&[(link, "0x60")], &[SERVER_LABELS, &[("host", "h")]].concat())
     .silent(&[(link, "1x60")])
 }
 
 /// The alert for a master that nobody copies.
-pub(in crate::product) fn without_replica() -> Alert {
+pub(in crate::product) fn no_replica_alert() -> Alert {
     let replicas = "redis_connected_slaves{$job,instance=\"a\"}";
     let master = "redis_instance_info{$job,instance=\"a\",role=\"master\"}";
     let replica = "redis_instance_info{$job,instance=\"a\",role=\"slave\"}";
@@ -399,7 +404,7 @@ pub(in crate::product) fn without_replica() -> Alert {
         "Redis master {{ $labels.instance }} has no replica",
         "If it fails now, there is no failover. Find out which member should replicate it, and why it does not.",
     )
-    .fires(&[(replicas, "0x60"), (master, "1x60")], ONE)
+    .fires(&[(replicas, "0x60"), (master, "1x60")], SERVER_LABELS)
     .silent(&[(replicas, "0x60"), (replica, "1x60")])
 }
 
@@ -427,26 +432,26 @@ pub(in crate::product) fn panels() -> [Panel; 4] {
 }
 
 /// The ACL user of the exporter.
-const METRICS: &str = "metrics";
+const METRICS_USER: &str = "metrics";
 
 /// The name and the ACL rules of the exporter's user. Whoever reaches the exporter chooses the server that it logs in to (`target`) and
 /// the keys that it reads (`check-keys`), so the user has no password and no access to keys. `CONFIG GET` would reveal `requirepass`,
 /// and `SLOWLOG GET` the arguments of commands.
 pub(in crate::product) fn metrics_user() -> String {
     format!(
-        "{METRICS} on nopass -@all +ping +info +client|setname +cluster|info +latency|latest +latency|histogram +slowlog|len"
+        "{METRICS_USER} on nopass -@all +ping +info +client|setname +cluster|info +latency|latest +latency|histogram +slowlog|len"
     )
 }
 
 /// One exporter on each host, if the cluster collects metrics. The collector tells it which server to query.
 pub(in crate::product) fn exporter(meta: &Meta, lowering: &Lowering<'_>) -> Option<Workload> {
-    let (bind, port) = (Symbol::OwnBind, Symbol::OwnPort(EXPORTED.into()));
+    let (bind, port) = (Symbol::OwnBind, Symbol::OwnPort(METRICS_PORT_NAME.into()));
     // It knows the authority before the collector asks for TLS.
     let verifies = lowering.site.encryption(&meta.name.value).is_served();
     let authority = verifies.then(|| format!("--tls-ca-cert-file={}", Tls::AUTHORITY));
     let words = [
         format!("--web.listen-address={bind}:{port}"),
-        format!("--redis.user={METRICS}"),
+        format!("--redis.user={METRICS_USER}"),
         "--config-command=-".to_owned(),
     ];
     lowering.site.monitored.then(|| Workload {
@@ -455,7 +460,7 @@ pub(in crate::product) fn exporter(meta: &Meta, lowering: &Lowering<'_>) -> Opti
         // Without a password, the exporter would not log in at all. Redis accepts any for this user.
         env: BTreeMap::from([(checked("REDIS_PASSWORD"), "none".into())]),
         // The user and group that its image sets.
-        unprivileged: Some((59_000, 59_000)),
+        unprivileged_user: Some((59_000, 59_000)),
         // Some builds of its image contain no tool for a health check, so it has none. Prometheus queries it, and `up`
         // shows whether it answers.
         ..lowering.workload(

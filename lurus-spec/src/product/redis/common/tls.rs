@@ -10,33 +10,39 @@ use crate::product::redis::common::CLIENT;
 use crate::template;
 
 /// The port for clients that speak TLS.
-pub(in crate::product) const TLS: &str = "tls";
+pub(in crate::product) const TLS_PORT: &str = "tls";
 
 /// The buffers of about a thousand connections. They belong to OpenSSL, so `maxmemory` does not count them.
-const BUFFERS: Size = Size::mib(64);
+const TLS_BUFFER_MEMORY: Size = Size::mib(64);
 
 /// The port that members and their clients dial.
 pub(in crate::product) fn port(state: Encryption) -> &'static str {
-    if state.is_used() { TLS } else { CLIENT }
+    if state.clients_use_tls() {
+        TLS_PORT
+    } else {
+        CLIENT
+    }
 }
 
 /// Whether a server listens on this one of its ports.
-pub(in crate::product) fn listens(state: Encryption, port: &str) -> bool {
+pub(in crate::product) fn is_listening(state: Encryption, port: &str) -> bool {
     match port {
         CLIENT => state.allows_plain(),
-        TLS => state.is_served(),
+        TLS_PORT => state.is_served(),
         _ => true,
     }
 }
 
-/// The group of servers in this state. `among` is the port that only its members use.
-pub(in crate::product) fn group(state: Encryption, among: Option<&str>, group: Group) -> Group {
-    let served = state.is_served().then_some(TLS);
-    let ports = served.into_iter().chain(among.filter(|_| state.is_used()));
+/// The group of servers in this state. `peer_port` is the port that only its members use.
+pub(in crate::product) fn group(state: Encryption, peer_port: Option<&str>, group: Group) -> Group {
+    let served = state.is_served().then_some(TLS_PORT);
+    let ports = served
+        .into_iter()
+        .chain(peer_port.filter(|_| state.clients_use_tls()));
     let has_both = state.is_served() && state.allows_plain();
     Group {
         tls_ports: ports.map(|port| port.to_owned().into()).collect(),
-        twin_ports: Vec::from_iter(has_both.then(|| [CLIENT.into(), TLS.into()])),
+        twin_ports: Vec::from_iter(has_both.then(|| [CLIENT.into(), TLS_PORT.into()])),
         ..group
     }
 }
@@ -48,14 +54,14 @@ pub(in crate::product) fn with_tls_overhead(
     mut limit: Setting<Size>,
 ) -> Setting<Size> {
     if state.is_served() && meta.memory.is_none() {
-        limit.value = limit.value.saturating_add(BUFFERS);
+        limit.value = limit.value.saturating_add(TLS_BUFFER_MEMORY);
     }
     limit
 }
 
 /// The words that call the client of Redis. It verifies the authority, and cannot verify names.
-pub(in crate::product) fn client(state: Encryption) -> Vec<&'static str> {
-    match state.is_used() {
+pub(in crate::product) fn cli_command(state: Encryption) -> Vec<&'static str> {
+    match state.clients_use_tls() {
         true => vec!["redis-cli", "--tls", "--cacert", Tls::AUTHORITY],
         false => vec!["redis-cli"],
     }
@@ -75,8 +81,12 @@ struct ClientTls {
 impl ClientTls {
     fn of(state: Encryption) -> Self {
         Self {
-            cli: client(state).join(" "),
-            port_setting: if state.is_used() { "tls-port" } else { "port" },
+            cli: cli_command(state).join(" "),
+            port_setting: if state.clients_use_tls() {
+                "tls-port"
+            } else {
+                "port"
+            },
             port_settings: match state.is_served() {
                 true => "port|tls-port",
                 false => "port",
@@ -116,11 +126,11 @@ impl Listeners {
                 false => "0".to_owned(),
             },
             tls: state.is_served().then(|| TlsSettings {
-                port: Symbol::OwnPort(TLS.into()).token(),
+                port: Symbol::OwnPort(TLS_PORT.into()).token(),
                 chain: Tls::CHAIN,
                 key: Tls::KEY,
                 authority: Tls::AUTHORITY,
-                is_used: state.is_used(),
+                is_used: state.clients_use_tls(),
             }),
         }
     }
@@ -128,7 +138,7 @@ impl Listeners {
 
 /// Lets a server read its certificate, its key and the authority again. The client verifies nothing here: it stays in the member, and
 /// the certificate that is loaded may have ended.
-pub(in crate::product) fn reload() -> String {
+pub(in crate::product) fn reload_command() -> String {
     let own = |key| format!("$(awk '$1 == \"{key}\" {{ print $2 }}' /etc/redis/redis.conf)");
     let (host, port, chain) = (own("bind"), own("tls-port"), Tls::CHAIN);
     format!("redis-cli -e --tls --insecure -h {host} -p {port} config set tls-cert-file {chain}")
@@ -144,6 +154,6 @@ pub(in crate::product) fn plaintext_clients(
     }
     let script = script(Encryption::Required, include_str!("plain.sh.hbs"));
     let servers = lowering.members(name).iter();
-    let ask = |member: &Name| MemberCommand::new(member, ["sh", "-c", &script]);
-    servers.map(|server| ask(&server.name)).collect()
+    let query_command = |member: &Name| MemberCommand::new(member, ["sh", "-c", &script]);
+    servers.map(|server| query_command(&server.name)).collect()
 }

@@ -47,7 +47,7 @@ impl AppendSync {
     ) -> Self {
         match set {
             Some(set) => set.value,
-            None if site.described.may_lose(meta) => Self::EverySecond,
+            None if site.description.may_lose_data(meta) => Self::EverySecond,
             None => Self::Always,
         }
     }
@@ -56,12 +56,12 @@ impl AppendSync {
         meta: &Meta,
         cluster: &Cluster,
     ) -> Vec<ChangedDefault> {
-        Vec::from_iter((!cluster.may_lose(meta)).then_some(ChangedDefault {
+        Vec::from_iter((!cluster.may_lose_data(meta)).then_some(ChangedDefault {
             option: "append_sync",
             since: "0.8.0",
             before: "everysec",
             after: "always",
-            keep: Cow::Borrowed(".append_sync(AppendSync::EverySecond)"),
+            keep_call: Cow::Borrowed(".append_sync(AppendSync::EverySecond)"),
             effect: "each write is then flushed to disk before it is acknowledged, so writes are slower",
             needs_consent: false,
         }))

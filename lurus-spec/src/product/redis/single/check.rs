@@ -1,7 +1,7 @@
 //! Rules for Redis without sharding.
 
 use crate::component::{Check, Rule, View};
-use crate::product::redis::common::{BUFFERS, directive_check, eviction, server};
+use crate::product::redis::common::{MIN_BUFFER_MEMORY, directive_check, eviction, server};
 use crate::product::redis::single::Redis;
 use crate::report::Report;
 
@@ -40,7 +40,7 @@ less, it rejects every write.
 
 An `AllKeys` eviction policy gets a warning if a claim `recovers(…)` covers the data: an evicted key is in no later backup.",
     source: "Redis manual, persistence (copy-on-write) and redis.conf (maxmemory)",
-    check: Check::Described(memory_is_enough),
+    check: Check::Described(check_memory),
 };
 
 fn check_single_instance(view: &View<'_>, report: &mut Report) {
@@ -85,7 +85,7 @@ fn check_single_instance(view: &View<'_>, report: &mut Report) {
     }
 }
 
-fn memory_is_enough(view: &View<'_>, report: &mut Report) {
+fn check_memory(view: &View<'_>, report: &mut Report) {
     for (redis, _) in view.all::<Redis>() {
         let name = &redis.meta.name.value;
         let data = redis.max_memory_or_default();
@@ -93,7 +93,10 @@ fn memory_is_enough(view: &View<'_>, report: &mut Report) {
         eviction::check(view, &MEMORY, name, redis.policy.as_ref(), report);
         report.extend(server::memory_too_small(&MEMORY, name, &data, replicas));
         let (limit, origin) = redis.memory_limit().into_parts();
-        let (data, needed) = (data.value, server::needed_memory(data.value, BUFFERS));
+        let (data, needed) = (
+            data.value,
+            server::needed_memory(data.value, MIN_BUFFER_MEMORY),
+        );
         if limit >= needed {
             continue;
         }
@@ -102,7 +105,7 @@ fn memory_is_enough(view: &View<'_>, report: &mut Report) {
             )
             .primary(origin, format!("its memory limit is {limit}"))
             .note(format!(
-                "its data may use {data}; with 50% more for copy-on-write and {BUFFERS} of buffers it needs {needed}"
+                "its data may use {data}; with 50% more for copy-on-write and {MIN_BUFFER_MEMORY} of buffers it needs {needed}"
             ))
             .help(format!(
                 "write `.memory(\"{needed}\")` or more, leave `.memory` out, or lower `.max_memory`"

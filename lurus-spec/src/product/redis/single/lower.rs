@@ -11,7 +11,7 @@ use crate::plan::{
 };
 use crate::product::redis::common::directive;
 use crate::product::redis::common::{AppendSync, Eviction, server, tls};
-use crate::product::redis::single::{DATABASES, Redis, replicas};
+use crate::product::redis::single::{DATABASE_COUNT, Redis, replicas};
 use crate::template;
 use crate::yaml::map;
 
@@ -37,14 +37,14 @@ pub(super) fn lower(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Workload> {
     let configuration = template::render(
         "redis.conf",
         include_str!("redis.conf.hbs"),
-        &configuration(redis, state, redis.sync(&lowering.site)),
+        &configuration(redis, state, redis.fsync_policy(&lowering.site)),
     );
     let address = Symbol::OwnAddress.token();
     let port = Symbol::OwnPort(tls::port(state).into()).token();
     let replicas = redis.has_replicas();
     let (start, summary) = match replicas {
         true => (
-            replicas::start(redis, lowering),
+            replicas::start_script(redis, lowering),
             Words::new(
                 "Redis with replicas and Sentinel",
                 "带从节点和哨兵（Sentinel）的 Redis",
@@ -56,18 +56,18 @@ pub(super) fn lower(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Workload> {
         ),
     };
     let place = ["-h", address.as_str(), "-p", port.as_str()];
-    let own = [&tls::client(state)[..], &place].concat();
-    let leads = replicas.then(|| server::is_master(&own));
+    let local_client = [&tls::cli_command(state)[..], &place].concat();
+    let master_check = replicas.then(|| server::master_check_command(&local_client));
     let mut server = Workload {
         console: Some(Console {
-            command: own.iter().copied().map(Into::into).collect(),
-            writable: leads.clone(),
+            command: local_client.iter().copied().map(Into::into).collect(),
+            writable_check: master_check.clone(),
         }),
-        leads,
-        switchover: replicas.then(|| replicas::switchover(redis, lowering)),
+        leads: master_check,
+        switchover: replicas.then(|| replicas::switchover_command(redis, lowering)),
         // While Redis loads its append-only file, `ping` returns an error.
         health: Some(Health::command(
-            tls::client(state)
+            tls::cli_command(state)
                 .into_iter()
                 .chain(["-e", "-h", &address, "-p", &port, "ping"]),
             Duration::secs(60),
@@ -81,7 +81,7 @@ pub(super) fn lower(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Workload> {
         },
         // Servers and sentinels are told each other's addresses.
         stable_address: replicas,
-        tries: directive::validate_command(&redis.directives),
+        config_test: directive::validate_command(&redis.directives),
         ..server::workload(
             &redis.meta,
             lowering,
@@ -97,10 +97,10 @@ pub(super) fn lower(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Workload> {
     };
     server.status = Some(status(state));
     if replicas {
-        server.membership = super::membership::contract(&server.name, lowering);
+        server.membership = super::membership::membership_contract(&server.name, lowering);
     }
     if replicas && state.is_served() {
-        replicas::encrypt(&mut server, state);
+        replicas::add_tls_script(&mut server, state);
     }
     let exporter = server::exporter(&redis.meta, lowering);
     [server].into_iter().chain(exporter).collect()
@@ -109,7 +109,9 @@ pub(super) fn lower(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Workload> {
 fn status(state: Encryption) -> Vec<Text> {
     let address = Symbol::OwnAddress.token();
     let port = Symbol::OwnPort(tls::port(state).into()).token();
-    server::summary(&[&tls::client(state)[..], &["-h", &address, "-p", &port]].concat())
+    server::lag_summary_command(
+        &[&tls::cli_command(state)[..], &["-h", &address, "-p", &port]].concat(),
+    )
 }
 
 pub(super) fn configuration(redis: &Redis, state: Encryption, sync: AppendSync) -> Configuration {
@@ -118,12 +120,12 @@ pub(super) fn configuration(redis: &Redis, state: Encryption, sync: AppendSync) 
         listening: tls::Listeners::of(state),
         clients: directive::max_clients(&redis.directives),
         idle_timeout: directive::idle_timeout(&redis.directives),
-        databases: DATABASES,
+        databases: DATABASE_COUNT,
         metrics_user: server::metrics_user(),
         max_memory: redis.max_memory_or_default().value.bytes(),
         policy: server::config_value(redis.policy.as_ref(), Eviction::NoEviction),
         append_sync: sync.to_string(),
-        directives: directive::lines(&redis.directives),
+        directives: directive::config_lines(&redis.directives),
         replication: redis.has_replicas().then(|| {
             server::Replication::of(
                 redis.max_memory_or_default().value,
@@ -149,7 +151,7 @@ pub(super) fn client_access(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Clien
         ClientAccess {
             component: name.clone(),
             protocol: "redis",
-            entry: match lowering.site.encryption(name).is_used() {
+            entry: match lowering.site.encryption(name).clients_use_tls() {
                 true => entry.with("tls", true),
                 false => entry,
             },
@@ -161,10 +163,10 @@ pub(super) fn client_access(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Clien
 
 pub(super) fn add_probes(redis: &Redis, lowering: &Lowering<'_>, details: &mut Details) {
     // A write that changes nothing. BusyBox's `timeout` would leave a zombie in each run.
-    const WRITE: &str = r#""$@" -e del client-probe:none & for _ in $(seq 30); do kill -0 $! 2>/dev/null || break; sleep 0.2; done; kill $! 2>/dev/null; wait $!"#;
+    const WRITE_PROBE: &str = r#""$@" -e del client-probe:none & for _ in $(seq 30); do kill -0 $! 2>/dev/null || break; sleep 0.2; done; kill $! 2>/dev/null; wait $!"#;
     let name = &redis.meta.name.value;
     let state = lowering.site.encryption(name);
-    let client = tls::client(state);
+    let client = tls::cli_command(state);
     let Some((group, port)) = lowering.entry(&redis.reference().address()) else {
         return;
     };
@@ -180,7 +182,7 @@ pub(super) fn add_probes(redis: &Redis, lowering: &Lowering<'_>, details: &mut D
         let peer = lowering.peer(group, entry, port);
         let port = peer.port.to_string();
         let args = [
-            &["sh", "-c", WRITE, "sh"],
+            &["sh", "-c", WRITE_PROBE, "sh"],
             &client[..],
             &["-h", &peer.address, "-p", &port],
         ]

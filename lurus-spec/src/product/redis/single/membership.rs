@@ -9,12 +9,12 @@ use crate::product::common::{inline_script, quorum_recovery, runbook_script};
 use crate::product::redis::common::tls;
 use crate::product::redis::single::{SENTINEL, replicas};
 
-pub(super) fn contract(name: &Name, lowering: &Lowering<'_>) -> MembershipContract {
+pub(super) fn membership_contract(name: &Name, lowering: &Lowering<'_>) -> MembershipContract {
     let state = lowering.site.encryption(name);
     let client = |port: &'static str| {
         let address = Symbol::OwnAddress.token();
         let port = Symbol::OwnPort(port.into()).token();
-        let args = [&tls::client(state)[..], &["-h", &address, "-p", &port]].concat();
+        let args = [&tls::cli_command(state)[..], &["-h", &address, "-p", &port]].concat();
         Vec::from_iter(args.into_iter().map(str::to_owned))
     };
     let forget = [name.to_string(), replicas::addresses(name, lowering)];
@@ -23,7 +23,7 @@ pub(super) fn contract(name: &Name, lowering: &Lowering<'_>) -> MembershipContra
     MembershipContract {
         transfer: Some(Transfer::Rebuilt),
         // Empty servers need only a master, and bring their own Sentinels.
-        has_quorum: Some(caught_up.clone()),
+        quorum_check: Some(caught_up.clone()),
         caught_up: Some(caught_up),
         forget: Some(inline_script(include_str!("forget.sh"), forget)),
         recover: Some(quorum_recovery()),
@@ -36,7 +36,7 @@ pub(super) fn automate(name: &Name, lowering: &Lowering<'_>, details: &mut Detai
         let state = lowering.site.encryption(name);
         let servers = lowering.peers(name, tls::port(state));
         let data = json!({
-            "cli": tls::client(state).join(" "),
+            "cli": tls::cli_command(state).join(" "),
             "servers": servers,
             "losses": runbook_script(include_str!("losses.sh")),
             "promote": runbook_script(include_str!("promote.sh")),

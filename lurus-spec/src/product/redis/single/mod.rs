@@ -17,7 +17,7 @@ mod replicas;
 #[cfg(test)]
 mod tests;
 
-use crate::component::monitoring::exporters;
+use crate::component::monitoring::place_exporters;
 use crate::component::{
     ChangedDefault, Cluster, Component, Data, Declaration, Endpoint, EndpointRef, FailoverTime,
     Group, Login, Lowering, Part, Reach, ScaleOut, SecretDeclaration, Site, Speaks, Survival,
@@ -33,8 +33,8 @@ use crate::plan::{
     Ask, ClientAccess, Details, DriftCheck, EncryptionState, Probe, Procedure, Rotation, Workload,
 };
 use crate::product::redis::common::{
-    AppendSync, BUFFERS, CLIENT, Eviction, RESERVED_CONNECTIONS, RedisDirective, backup, changes,
-    directive, server, tls,
+    AppendSync, CLIENT, Eviction, MIN_BUFFER_MEMORY, RESERVED_CONNECTIONS, RedisDirective, backup,
+    changes, directive, server, tls,
 };
 use crate::report::Origin;
 
@@ -95,7 +95,7 @@ const SERVERS: &str = "servers";
 const SENTINEL: &str = "sentinel";
 
 /// The number of logical databases, which is the Redis default.
-const DATABASES: u32 = 16;
+const DATABASE_COUNT: u32 = 16;
 
 #[lurus_macros::manual]
 impl RedisRef {
@@ -124,17 +124,17 @@ impl RedisRef {
             scheme: "redis",
             endpoint: self.address(),
         };
-        let refused = (database >= DATABASES).then(|| Refused {
+        let refused = (database >= DATABASE_COUNT).then(|| Refused {
             option: "database_url",
             text: database.to_string(),
             why: format!(
-                "Redis has {DATABASES} databases; write a number from 0 to {}",
-                DATABASES - 1
+                "Redis has {DATABASE_COUNT} databases; write a number from 0 to {}",
+                DATABASE_COUNT - 1
             ),
             origin,
             replaces: None,
         });
-        Value::new([server, Part::Text(format!("/{database}"))]).refusing(refused)
+        Value::new([server, Part::Text(format!("/{database}"))]).with_refusals(refused)
     }
 
     /// The password. Log in as user `default` or without a user name.
@@ -174,11 +174,11 @@ impl RedisRef {
 }
 
 impl Redis {
-    fn sync(&self, site: &Site<'_>) -> AppendSync {
+    fn fsync_policy(&self, site: &Site<'_>) -> AppendSync {
         AppendSync::of(self.append_sync.as_ref(), &self.meta, site)
     }
 
-    pub(in crate::product) fn pause() -> FailoverTime {
+    pub(in crate::product) fn failover_pause() -> FailoverTime {
         FailoverTime {
             steps: vec![
                 (Duration::secs(6), "the Sentinels miss the master"),
@@ -198,16 +198,16 @@ impl Redis {
     }
 
     /// The memory for buffers beside this much data.
-    fn buffers(&self, data: Size) -> Size {
+    fn buffer_memory(&self, data: Size) -> Size {
         match self.has_replicas() {
-            true => server::buffers(data),
-            false => BUFFERS,
+            true => server::buffer_memory(data),
+            false => MIN_BUFFER_MEMORY,
         }
     }
 
     fn memory_limit(&self) -> Setting<Size> {
         let data = self.max_memory_or_default();
-        server::memory_limit(&self.meta, &data, self.buffers(data.value))
+        server::memory_limit(&self.meta, &data, self.buffer_memory(data.value))
     }
 
     /// A majority of servers elects the master, which needs its replicas to take writes.
@@ -249,11 +249,11 @@ impl Component for Redis {
             .then(|| (SENTINEL, self.sentinel_port_or_default()));
         let ports: Vec<_> = [
             (CLIENT, self.port_or_default()),
-            (tls::TLS, self.tls_port_or_default()),
+            (tls::TLS_PORT, self.tls_port_or_default()),
         ]
         .into_iter()
         .chain(sentinel)
-        .filter(|(name, _)| tls::listens(state, name))
+        .filter(|(name, _)| tls::is_listening(state, name))
         .map(|(name, port)| (name.into(), port.value, port.origin))
         .collect();
         let mut members = place(meta, site, memory.value, &ports);
@@ -261,11 +261,11 @@ impl Component for Redis {
             member.memory_origin = memory.origin.clone();
         }
         let group = Group {
-            ready: Some(Probe {
+            readiness: Some(Probe {
                 port: tls::port(state).into(),
                 check: Ask::Tcp,
             }),
-            flushes: self.sync(site) == AppendSync::Always,
+            flushes: self.fsync_policy(site) == AppendSync::Always,
             scale_out: ScaleOut::With(
                 "name three hosts in its `.on([…])`, and put `HaProxy` in front of it",
             ),
@@ -277,11 +277,11 @@ impl Component for Redis {
         };
         let group = tls::group(state, self.has_replicas().then_some(SENTINEL), group);
         let hosts = group.members.iter().map(|member| member.host);
-        let watched = site.monitored.then(|| {
+        let exporters = site.monitored.then(|| {
             // One above the default port of a cluster's exporter, so that both fit on one host.
             let port = self.exporter_port_or_default();
             let exporter = meta.derive("exporter");
-            exporters(meta, site, &exporter, "redis-exporter", hosts, port)
+            place_exporters(meta, site, &exporter, "redis-exporter", hosts, port)
         });
         let endpoint = |called: &'static str, port: &'static str, reach| Endpoint {
             login: Some(Login {
@@ -291,7 +291,8 @@ impl Component for Redis {
             connections: Some(directive::max_clients(&self.directives) - RESERVED_CONNECTIONS),
             ..Endpoint::new(called, "redis", name.clone(), port, reach)
         };
-        let each = |called| endpoint(called, CLIENT, Reach::Each).with_tls_port(state, tls::TLS);
+        let each =
+            |called| endpoint(called, CLIENT, Reach::Each).with_tls_port(state, tls::TLS_PORT);
         let client = match self.has_replicas() {
             // The proxy in front has one port for both kinds.
             true => Endpoint {
@@ -303,15 +304,15 @@ impl Component for Redis {
         let replicas = self.has_replicas();
         Declaration {
             image: Some("redis"),
-            metrics: watched
+            metrics: exporters
                 .iter()
                 .map(|_| server::metrics(meta, state))
                 .collect(),
-            rule_groups: watched
+            rule_groups: exporters
                 .iter()
                 .map(|_| monitoring::rules(name, replicas, site.exports_host_metrics))
                 .collect(),
-            dashboards: watched
+            dashboards: exporters
                 .iter()
                 .map(|_| monitoring::dashboard(name))
                 .collect(),
@@ -322,7 +323,7 @@ impl Component for Redis {
                 Words::new("clients", "客户端"),
             )],
             survival: vec![self.survival(&group)],
-            groups: [group].into_iter().chain(watched).collect(),
+            groups: [group].into_iter().chain(exporters).collect(),
             ..Declaration::default()
         }
     }
@@ -337,7 +338,7 @@ impl Component for Redis {
 
     fn data(&self, site: &Site<'_>) -> Option<Data> {
         let size = self.max_memory_or_default().value;
-        Some(backup::data(
+        Some(backup::backup_data(
             size,
             self.reference().servers(),
             site.encryption(&self.meta.name.value),
@@ -350,10 +351,10 @@ impl Component for Redis {
 
     fn lower_details(&self, lowering: &Lowering<'_>, details: &mut Details) {
         let name = &self.meta.name.value;
-        let (sync, policy) = (self.sync(&lowering.site), self.policy.as_ref());
+        let (sync, policy) = (self.fsync_policy(&lowering.site), self.policy.as_ref());
         super::common::guarantees::describe(name, sync, policy, &self.directives, details);
         if self.has_replicas() {
-            let mut writer = details.about(name, Kind::Durability);
+            let mut writer = details.fact_writer(name, Kind::Durability);
             let needed = self.min_replicas_or_default().value;
             writer.ensures(&format!("replicas >= {}", self.meta.hosts().len() - 1));
             writer.ensures(&format!("replicas needed for writes >= {needed}"));
@@ -370,19 +371,19 @@ impl Component for Redis {
         operations::operations(self, lowering)
     }
 
-    fn comparisons(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
+    fn drift_checks(&self, lowering: &Lowering<'_>) -> Vec<DriftCheck> {
         let name = &self.meta.name.value;
         let port = tls::port(lowering.site.encryption(name));
         let servers = lowering.peers(name, port).into_iter();
         let servers = servers.map(|peer| format!("{}={peer}", peer.name));
         let what = Words::new("Redis users and settings", "Redis 的用户与设置");
-        vec![changes::compared(what, name, lowering, servers)]
+        vec![changes::config_drift_check(what, name, lowering, servers)]
     }
 
-    fn encrypted(&self, lowering: &Lowering<'_>) -> EncryptionState {
+    fn encryption_steps(&self, lowering: &Lowering<'_>) -> EncryptionState {
         EncryptionState {
-            rising: replicas::tls_switch_commands(self, lowering, Encryption::Accepted),
-            falling: replicas::tls_switch_commands(self, lowering, Encryption::Offered),
+            before_raising: replicas::tls_switch_commands(self, lowering, Encryption::Accepted),
+            before_lowering: replicas::tls_switch_commands(self, lowering, Encryption::Offered),
             plaintext_clients: tls::plaintext_clients(&self.meta.name.value, lowering),
             ..EncryptionState::default()
         }
@@ -392,12 +393,15 @@ impl Component for Redis {
         if self.has_replicas() {
             return vec![changes::rotation(&self.meta, lowering, true)];
         }
-        let explains = Words::new(
+        let explanation = Words::new(
             "The server accepts both passwords until all clients have the new one. It is recreated once, and clients wait until it has reloaded its append-only file.",
             "在所有客户端换用新口令之前，服务器同时接受新旧两个口令。它会被重建一次，客户端需等待它重新加载 AOF 文件。",
         );
         vec![changes::password_rotation(
-            &self.meta, lowering, explains, false,
+            &self.meta,
+            lowering,
+            explanation,
+            false,
         )]
     }
 }

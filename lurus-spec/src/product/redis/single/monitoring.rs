@@ -5,17 +5,17 @@ use crate::literal::{Duration, Name};
 use crate::product::redis::common::server;
 
 pub(super) fn rules(name: &Name, replicas: bool, is_probed: bool) -> RuleGroup {
-    let group = of_servers(name, replicas);
+    let group = server_rules(name, replicas);
     if !is_probed {
         return group;
     }
     let action = "Applications cannot connect or write. `cargo xtask status` prints the error that they get.";
     group.procedures(&[("RedisWritesFail", "refused")]).alert(
-        crate::product::common::probes::failing("RedisWritesFail", action),
+        crate::product::common::probes::probe_failure_alert("RedisWritesFail", action),
     )
 }
 
-fn no_master() -> Alert {
+fn no_master_alert() -> Alert {
     let (up, master) = (
         "up{$job,instance=\"a\"}",
         "redis_instance_info{$job,instance=\"a\",role=\"master\"}",
@@ -37,7 +37,7 @@ fn no_master() -> Alert {
     .silent(&[(up, "1x60"), (master, "1x60")])
 }
 
-fn of_servers(name: &Name, replicas: bool) -> RuleGroup {
+fn server_rules(name: &Name, replicas: bool) -> RuleGroup {
     if replicas {
         return server::rules(
             name,
@@ -46,9 +46,9 @@ fn of_servers(name: &Name, replicas: bool) -> RuleGroup {
              replicates the new master.",
         )
         .procedures(&[("RedisDown", "master-fails"), ("RedisReplicaLinkDown", "replica-fails"), ("RedisMasterWithoutReplica", "replica-fails"), ("RedisNoMaster", "master-fails")])
-        .alert(no_master())
-        .alert(server::link_down())
-        .alert(server::without_replica());
+        .alert(no_master_alert())
+        .alert(server::link_down_alert())
+        .alert(server::no_replica_alert());
     }
     server::rules(
         name,

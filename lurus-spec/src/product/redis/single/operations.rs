@@ -15,11 +15,11 @@ pub(super) fn operations(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Procedur
         return Vec::new();
     };
     let data = json!({
-        "cli": tls::client(state).join(" "),
+        "cli": tls::cli_command(state).join(" "),
         "name": name,
         "servers": servers,
         "first": first,
-        "flushes": redis.sync(&lowering.site) == AppendSync::Always,
+        "flushes": redis.fsync_policy(&lowering.site) == AppendSync::Always,
         "backed_up": lowering.site.backed_up_by(name).is_some(),
     });
     let (english, chinese) = match redis.has_replicas() {

@@ -13,13 +13,13 @@ use crate::template;
 
 /// What Sentinel allows without a password: the commands that client libraries use to find the master and to follow a failover. The
 /// category has `CLIENT SETINFO` where it exists; Redis 7.0 would not start with that name.
-const DISCOVERY: &str = "-@all +@connection -@dangerous +info +role +subscribe +unsubscribe +psubscribe +punsubscribe \
+const DISCOVERY_COMMANDS: &str = "-@all +@connection -@dangerous +info +role +subscribe +unsubscribe +psubscribe +punsubscribe \
     +sentinel|get-master-addr-by-name +sentinel|master +sentinel|masters +sentinel|replicas +sentinel|slaves +sentinel|sentinels \
     +sentinel|ckquorum +sentinel|myid";
 
 /// The values for `replicas.sh.hbs`.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Start {
+pub(super) struct StartScriptValues {
     /// By which sentinels call the group.
     pub(super) name: String,
     /// How the server reaches itself.
@@ -40,14 +40,14 @@ pub(super) struct Start {
     pub(super) tls: bool,
 }
 
-pub(super) fn start(redis: &Redis, lowering: &Lowering<'_>) -> String {
+pub(super) fn start_script(redis: &Redis, lowering: &Lowering<'_>) -> String {
     let name = &redis.meta.name.value;
     let state = lowering.site.encryption(name);
     let port = tls::port(state);
     let servers = lowering.members(name).iter();
     let servers = servers.map(|member| Symbol::Lasting(member.name.clone(), port.into()).token());
     let servers: Vec<String> = servers.collect();
-    let values = Start {
+    let values = StartScriptValues {
         name: name.to_string(),
         address: Symbol::OwnAddress.token(),
         ip: Symbol::OwnIp.token(),
@@ -56,7 +56,7 @@ pub(super) fn start(redis: &Redis, lowering: &Lowering<'_>) -> String {
         bind: Symbol::OwnBind.token(),
         majority: servers.len() / 2 + 1,
         parallel_syncs: (servers.len() > 3).then(|| servers.len() - 1),
-        discovery: DISCOVERY,
+        discovery: DISCOVERY_COMMANDS,
         servers,
         tls: state.is_served(),
     };
@@ -70,7 +70,7 @@ pub(super) fn addresses(name: &Name, lowering: &Lowering<'_>) -> String {
 }
 
 /// The command that has a replica take over.
-pub(super) fn switchover(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Text> {
+pub(super) fn switchover_command(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Text> {
     let name = &redis.meta.name.value;
     let state = lowering.site.encryption(name);
     let own = [
@@ -81,13 +81,13 @@ pub(super) fn switchover(redis: &Redis, lowering: &Lowering<'_>) -> Vec<Text> {
         Tls::AUTHORITY.to_owned(),
         addresses(name, lowering),
     ];
-    let client = tls::client(state).into_iter().map(str::to_owned);
+    let client = tls::cli_command(state).into_iter().map(str::to_owned);
     inline_script(include_str!("switchover.sh"), own.into_iter().chain(client))
 }
 
 /// The values for `tls.sh.hbs`.
 #[derive(Debug, Serialize)]
-pub(super) struct Link {
+pub(super) struct TlsScriptValues {
     state: &'static str,
     /// Whether members speak TLS among themselves in this state: `yes` or `no`.
     usual: &'static str,
@@ -101,18 +101,18 @@ pub(super) struct Link {
     authority: &'static str,
 }
 
-impl Link {
+impl TlsScriptValues {
     pub(super) fn of(state: Encryption) -> Self {
-        let own = |port: &'static str| match tls::listens(state, port) {
+        let own = |port: &'static str| match tls::is_listening(state, port) {
             true => Symbol::OwnPort(port.into()).token(),
             false => "0".to_owned(),
         };
         Self {
             state: state.as_str(),
-            usual: if state.is_used() { "yes" } else { "no" },
+            usual: if state.clients_use_tls() { "yes" } else { "no" },
             address: Symbol::OwnAddress.token(),
             plain_port: own(CLIENT),
-            tls_port: own(tls::TLS),
+            tls_port: own(tls::TLS_PORT),
             sentinel_port: own(SENTINEL),
             chain: Tls::CHAIN,
             key: Tls::KEY,
@@ -122,17 +122,24 @@ impl Link {
 }
 
 /// Gives servers that have certificates the script for the links among them. A sentinel reads its certificate only when it starts.
-pub(super) fn encrypt(servers: &mut Workload, state: Encryption) {
-    let text = template::render("tls.sh", include_str!("tls.sh.hbs"), &Link::of(state));
+pub(super) fn add_tls_script(servers: &mut Workload, state: Encryption) {
+    let text = template::render(
+        "tls.sh",
+        include_str!("tls.sh.hbs"),
+        &TlsScriptValues::of(state),
+    );
     let file = ConfigFile::new("tls.sh", Body::Lines(text.into()), Cost::Restart);
     servers.config[0].files.push(file);
-    let reload = Cost::Reload(format!("{} && sh /etc/redis/tls.sh renew", tls::reload()));
+    let reload = Cost::Reload(format!(
+        "{} && sh /etc/redis/tls.sh renew",
+        tls::reload_command()
+    ));
     if let Some(Tls {
         trust,
-        serves: Some(serves),
+        server_certificate: Some(serves),
     }) = &mut servers.tls
     {
-        (*trust, serves.renewal) = (reload.clone(), reload);
+        (*trust, serves.renewal_cost) = (reload.clone(), reload);
     }
 }
 
@@ -146,7 +153,7 @@ pub(super) fn tls_switch_commands(
     if !redis.has_replicas() || lowering.site.encryption(name) != at {
         return Vec::new();
     }
-    let steps = ["hold", Link::of(at).usual, "release"].into_iter();
+    let steps = ["hold", TlsScriptValues::of(at).usual, "release"].into_iter();
     let orders = steps.flat_map(|step| {
         let servers = lowering.members(name).iter();
         servers

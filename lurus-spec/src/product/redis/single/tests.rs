@@ -26,7 +26,7 @@ fn of(redis: Redis) -> Cluster {
 }
 
 /// A program that speaks to one server, on all hosts.
-fn used(redis: Redis, change: impl FnOnce(Service) -> Service) -> Cluster {
+fn with_client(redis: Redis, change: impl FnOnce(Service) -> Service) -> Cluster {
     let mut cluster = cluster();
     let cache = cluster.add(redis);
     let web = Service::new("web", ImageRef::new("app"))
@@ -81,7 +81,7 @@ fn less_room_for_data_asks_for_a_look_at_used_memory() {
 
 #[test]
 fn a_program_is_given_one_url_with_the_password() {
-    let cluster = used(cache(), |web| web);
+    let cluster = with_client(cache(), |web| web);
     let read = |folder: &str| file(&cluster, &format!("{folder}/connections/web.env"));
     let url = |address: &str| {
         format!("REDIS_CONN_STRING=\"redis://default:${{CACHE_PASSWORD}}@{address}/0\"\n")
@@ -94,7 +94,7 @@ fn a_program_is_given_one_url_with_the_password() {
 fn a_url_names_one_of_16_databases() {
     let with = |database| {
         let url = cache().reference().database_url(database);
-        used(cache(), |web| web.env("QUEUE_URL", url))
+        with_client(cache(), |web| web.env("QUEUE_URL", url))
     };
     let values = file(&with(15), "local/connections/web.env");
     assert!(values.contains("@cache-1:6379/15\""), "{values}");
@@ -106,7 +106,7 @@ fn a_url_names_one_of_16_databases() {
 #[test]
 fn a_client_for_clusters_cannot_use_it() {
     let web = |web: Service| web.speaks(RedisClient::Cluster);
-    assert_eq!(codes(&used(cache(), web)), ["error L1211"]);
+    assert_eq!(codes(&with_client(cache(), web)), ["error L1211"]);
 }
 
 #[test]
@@ -174,7 +174,7 @@ fn pools_leave_it_a_connection_for_everyone() {
 
 #[test]
 fn it_has_an_exporter_if_metrics_are_collected() {
-    let mut cluster = used(cache(), |web| web).disposable();
+    let mut cluster = with_client(cache(), |web| web).disposable();
     let runs = |cluster: &Cluster| {
         let plan = plan(cluster, "hosts");
         let mut workloads = plan.workloads.iter();
@@ -216,7 +216,7 @@ fn the_runbook_says_whether_a_lost_volume_comes_back() {
         let failure = procedures.find(|procedure| {
             procedure.kind == ProcedureKind::Failure && procedure.id == "data-lost"
         });
-        let explains = &failure.expect("a volume can be lost").explains;
+        let explains = &failure.expect("a volume can be lost").explanation;
         explains.of(Language::English).to_owned()
     };
     assert!(says(false).ends_with("Data that was stored only here is lost."));
@@ -271,12 +271,12 @@ fn clients_say_the_same_for_one_host_and_for_many() {
 
 #[test]
 fn the_templates_of_replicas_read_what_they_are_given() {
-    let start = replicas::Start {
+    let start = replicas::StartScriptValues {
         servers: vec![String::new()],
-        ..replicas::Start::default()
+        ..replicas::StartScriptValues::default()
     };
     let mut errors = check_against(include_str!("replicas.sh.hbs"), &start);
-    let link = replicas::Link::of(Encryption::Offered);
+    let link = replicas::TlsScriptValues::of(Encryption::Offered);
     errors.extend(check_against(include_str!("tls.sh.hbs"), &link));
     assert!(errors.is_empty(), "{errors:?}");
 }
@@ -321,7 +321,10 @@ fn no_sentinel_runs_while_servers_change_their_kind() {
     let mut cluster = cluster().encryption(Encryption::Accepted);
     cluster.add(cache().on(NODES));
     let plan = plan(&cluster, "hosts");
-    let rising = plan.encrypted.values().flat_map(|steps| &steps.rising);
+    let rising = plan
+        .encryption_states
+        .values()
+        .flat_map(|steps| &steps.before_raising);
     let steps: Vec<&str> = rising.map(|order| order.command[2].as_str()).collect();
     assert_eq!(steps, [["hold"; 3], ["yes"; 3], ["release"; 3]].concat());
 }

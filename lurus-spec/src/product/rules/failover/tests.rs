@@ -2,7 +2,7 @@
 
 use crate::check::check;
 use crate::compile::compile;
-use crate::fixture::{NODES, PODS, cluster, codes, file, in_pods};
+use crate::fixture::{NODES, PODS_TARGET, cluster, codes, file, with_pods_target};
 use crate::model::Described as _;
 use crate::plan::{Symbol, checked};
 use crate::prelude::*;
@@ -76,21 +76,21 @@ fn other_stores_are_compared() {
 
 #[test]
 fn nats_clients_use_the_proxy_wherever_it_runs() {
-    let mut cluster = in_pods(cluster()).survives_within(Loss::of(1).hosts(), "20s");
+    let mut cluster = with_pods_target(cluster()).survives_within(Loss::of(1).hosts(), "20s");
     let nats = cluster.add(Nats::new("events").on(NODES));
     let app = Service::new("app", ImageRef::new("app")).on(NODES);
     cluster.add(app.user(1000).env("NATS_URL", nats.url()));
     let warning = "warning L0240".to_owned();
     assert!(codes(&cluster).contains(&warning));
     let proxy = cluster.add(HaProxy::new("proxy").on(NODES).nats(&nats, 4223));
-    cluster.omit(&proxy, PODS);
+    cluster.omit(&proxy, PODS_TARGET);
     assert!(!codes(&cluster).contains(&warning));
     let colocated = Symbol::Beside(checked("proxy"), "nats-events".into()).token();
     for (target, plan) in compile(&cluster).unwrap().plans {
         let url = &plan.workload(&checked("app")).unwrap().env[&checked("NATS_URL")];
         assert_eq!(
             url.tokens().ends_with(&colocated),
-            target != PODS,
+            target != PODS_TARGET,
             "{target}"
         );
     }

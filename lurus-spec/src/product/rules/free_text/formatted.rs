@@ -75,8 +75,8 @@ fn check(view: &View<'_>, report: &mut Report) {
 
 /// What `Display` or `Debug` prints for a value of this cluster.
 fn placeholder<'t>(text: &'t str, endpoints: &[String], secrets: &[&str]) -> Option<&'t str> {
-    const OWN: [&str; 4] = ["name", "host", "address", "address to listen on"];
-    const OF_ENDPOINT: [&str; 8] = [
+    const SELF_PLACEHOLDERS: [&str; 4] = ["name", "host", "address", "address to listen on"];
+    const ENDPOINT_PLACEHOLDERS: [&str; 8] = [
         "addresses",
         "authority",
         "host",
@@ -86,11 +86,13 @@ fn placeholder<'t>(text: &'t str, endpoints: &[String], secrets: &[&str]) -> Opt
         "URLs",
         "user",
     ];
-    const DEBUG: [&str; 2] = ["Value { parts: [", "EndpointRef { component: "];
+    const DEBUG_PREFIXES: [&str; 2] = ["Value { parts: [", "EndpointRef { component: "];
     let is_endpoint = |words: &str| endpoints.iter().any(|known| known == words);
     let is_placeholder = |inside: &str| {
         if let Some(own) = inside.strip_prefix("own ") {
-            OWN.contains(&own) || own.starts_with("port ") || own.starts_with("rank: ")
+            SELF_PLACEHOLDERS.contains(&own)
+                || own.starts_with("port ")
+                || own.starts_with("rank: ")
         } else if let Some(secret) = inside.strip_prefix("secret ") {
             secrets.contains(&secret)
         } else if let Some((_, rest)) = inside.split_once(" with TLS to ") {
@@ -98,7 +100,7 @@ fn placeholder<'t>(text: &'t str, endpoints: &[String], secrets: &[&str]) -> Opt
                 .is_some_and(|(to, _)| is_endpoint(to))
         } else if let Some((what, of)) = inside.split_once(" of ") {
             let of = of.split_once(" at ").map_or(of, |(_, endpoint)| endpoint);
-            OF_ENDPOINT.contains(&what) && is_endpoint(of)
+            ENDPOINT_PLACEHOLDERS.contains(&what) && is_endpoint(of)
         } else {
             false
         }
@@ -107,7 +109,11 @@ fn placeholder<'t>(text: &'t str, endpoints: &[String], secrets: &[&str]) -> Opt
     let mut braces = closed.filter_map(|part| Some(&part[part.rfind('{')?..]));
     braces
         .find(|braces| is_placeholder(&braces[1..braces.len() - 1]))
-        .or_else(|| DEBUG.into_iter().find(|debug| text.contains(debug)))
+        .or_else(|| {
+            DEBUG_PREFIXES
+                .into_iter()
+                .find(|debug| text.contains(debug))
+        })
 }
 
 /// `api http`, which is how `api.http()` prints, where an address belongs.

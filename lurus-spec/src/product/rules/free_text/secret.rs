@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::component::{Check, FreeText, Part, Rule, TextLocation, View, name_of};
 use crate::literal::{Name, SecretName};
 use crate::product::common::secrets::detection::{
-    evidence, has_private_key, has_url_password, split_words,
+    has_private_key, has_url_password, secret_evidence, split_words,
 };
 use crate::report::Report;
 
@@ -31,7 +31,7 @@ the text protects nothing, add `.accept("L1213", "the reason")` to its component
 fn check(view: &View<'_>, report: &mut Report) {
     let mut reported = BTreeSet::new();
     for (component, typed) in super::texts(view) {
-        let Some(why) = evidence(typed.variable(), &typed.text()) else {
+        let Some(why) = secret_evidence(typed.variable(), &typed.text()) else {
             continue;
         };
         let (name, place, is_certain) = (name_of(component), &typed.location, is_certain(&typed));

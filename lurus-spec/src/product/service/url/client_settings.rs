@@ -6,7 +6,7 @@ use crate::product::service::url::{Endpoints, URLS};
 use crate::report::Diagnostic;
 
 /// How the variables of a driver begin, by its protocol.
-const DRIVERS: [(&str, &[&str]); 4] = [
+const DRIVER_PREFIXES: [(&str, &[&str]); 4] = [
     ("postgresql", &["PG", "POSTGRES", "DATABASE", "DB"]),
     ("redis", &["REDIS", "VALKEY"]),
     ("nats", &["NATS"]),
@@ -72,7 +72,7 @@ impl ClientSettings<'_> {
             | Part::WithTls { endpoint, .. }
             | Part::Transport { endpoint, .. }
             | Part::Urls { endpoint, .. }
-            | Part::Authority(endpoint) = part
+            | Part::CaFile(endpoint) = part
             {
                 return self.is_same_store(endpoint, to);
             }
@@ -85,10 +85,10 @@ impl ClientSettings<'_> {
         self.texts.iter().any(|typed| {
             let is_usable = |of: &EndpointRef| {
                 let is_shared = self.is_same_store(of, to) || !self.is_for_other_driver(typed, of, to);
-                is_shared && self.endpoints.transport(of).is_of_cluster()
+                is_shared && self.endpoints.transport(of).uses_cluster_ca()
             };
             typed.value.parts().iter().any(|part| {
-                matches!(part, Part::Authority(of) if is_usable(of))
+                matches!(part, Part::CaFile(of) if is_usable(of))
                     || matches!(part, Part::Text(text) | Part::IfTls { with: text, .. } if text.contains(Tls::AUTHORITY))
             })
         })
@@ -97,7 +97,7 @@ impl ClientSettings<'_> {
     fn is_for_other_driver(&self, typed: &FreeText, of: &EndpointRef, to: &EndpointRef) -> bool {
         let protocol = self.endpoints.protocol(of);
         let variable = typed.variable().unwrap_or_default().to_ascii_uppercase();
-        let driver = DRIVERS.iter().filter(|(own, _)| *own == protocol);
+        let driver = DRIVER_PREFIXES.iter().filter(|(own, _)| *own == protocol);
         let mut prefixes = driver.flat_map(|(_, prefixes)| prefixes.iter());
         protocol != self.endpoints.protocol(to)
             && prefixes.any(|prefix| variable.split('_').any(|word| word.starts_with(prefix)))
@@ -153,7 +153,7 @@ impl ClientSettings<'_> {
                     .help(help),
             );
         }
-        (transport.is_of_cluster() && !self.has_ca(to)).then(|| {
+        (transport.uses_cluster_ca() && !self.has_ca(to)).then(|| {
             warning(
                 "the cluster's CA",
                 format!("no variable has the CA of `{store}`"),

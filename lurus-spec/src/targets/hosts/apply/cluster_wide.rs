@@ -26,19 +26,24 @@ pub(super) fn lines(plan: &Plan) -> Vec<String> {
             add(name, "the volumes", volume.name);
         }
         if is_store(workload) {
-            add(name, "the members", &summary(members.map(endpoint)));
+            add(name, "the members", &short_digest(members.map(endpoint)));
             add(name, "the version", &version(workload));
         } else {
             add(
                 name,
                 "the hosts",
-                &summary(members.map(|one| one.host.to_string())),
+                &short_digest(members.map(|one| one.host.to_string())),
             );
         }
     }
     for workload in &plan.workloads {
         let component = &workload.component;
-        if is_store(workload) || workload.tls.iter().any(|tls| tls.serves.is_some()) {
+        if is_store(workload)
+            || workload
+                .tls
+                .iter()
+                .any(|tls| tls.server_certificate.is_some())
+        {
             let state = plan.encryption(component).as_str();
             let clients = client_auth(plan, workload).unwrap_or_default();
             add(
@@ -58,7 +63,7 @@ pub(super) fn lines(plan: &Plan) -> Vec<String> {
 }
 
 /// A digest, so that a script does not grow with the cluster.
-fn summary(members: impl Iterator<Item = String>) -> String {
+fn short_digest(members: impl Iterator<Item = String>) -> String {
     digest(shell::line(members).as_bytes())[..16].to_owned()
 }
 
@@ -71,18 +76,18 @@ fn endpoint(member: &Member) -> String {
 fn version(store: &Workload) -> String {
     let image = store.image.to_string();
     let Some(build) = &store.build else {
-        return series(&image, 2);
+        return version_series(&image, 2);
     };
-    let own = series(&image, 1);
+    let own = version_series(&image, 1);
     let tag = own.rsplit(':').next().unwrap_or_default();
     let major = tag.split('-').take(1).map(str::to_owned);
     let lines = build.dockerfile.lines();
     let bases = lines.filter_map(|line| line.strip_prefix("FROM ")?.split(' ').next());
-    shell::line(bases.map(|base| series(base, 1)).chain(major))
+    shell::line(bases.map(|base| version_series(base, 1)).chain(major))
 }
 
 /// The tag of an image, with only so many numbers of each version in it.
-fn series(image: &str, numbers: usize) -> String {
+fn version_series(image: &str, numbers: usize) -> String {
     let name = image.split('@').next().unwrap_or(image);
     let name = name.rsplit('/').next().unwrap_or(name);
     let parts = name

@@ -1,6 +1,6 @@
 //! The lines that describe a host's members to `members.sh`.
 
-use super::{Scripts, block, conditional, is_store};
+use super::{Scripts, is_store, shell_block, shell_conditional};
 use crate::file_tree::{FileTree, Impact};
 use crate::plan::{Content, Cost, Kind, Member, Tls, Workload};
 use crate::targets::compose::is_compose_file;
@@ -17,17 +17,17 @@ impl Scripts<'_> {
                 members.filter(|(own, _)| own.component == start_step.component)
             {
                 lines.extend(self.properties(workload, member));
-                let [drain, put_back] = self.draining(machine, workload, member);
+                let [drain, undrain] = self.drain_commands(machine, workload, member);
                 let functions = [
                     ("drain", drain),
-                    ("put_back", put_back),
-                    ("costs", self.costs(files, workload, member)),
+                    ("put_back", undrain),
+                    ("costs", self.change_costs(files, workload, member)),
                 ];
                 let commands = self.commands(workload, member);
                 let commands = commands.map(|(name, line)| (name, Vec::from_iter(line)));
                 for (name, body) in commands.into_iter().chain(functions) {
                     if !body.is_empty() {
-                        lines.extend(block(format!("{name}() {{"), &body, "}"));
+                        lines.extend(shell_block(format!("{name}() {{"), &body, "}"));
                     }
                 }
                 lines.push("visit".to_owned());
@@ -52,33 +52,35 @@ impl Scripts<'_> {
         if is_store(workload) && workload.kind == Kind::Service && workload.members.len() > 1 {
             lines.push("has_peers=yes".to_owned());
             let store = &workload.component;
-            lines.extend(self.checked_on.get(store).map(|hosts| {
+            lines.extend(self.gate_hosts.get(store).map(|hosts| {
                 let hosts = shell::line(hosts.iter().map(|host| host.as_str()));
                 format!("store={store} checked_on='{hosts}'")
             }));
         } else if !workload.volumes.is_empty() && workload.kind == Kind::Service {
             lines.push("has_data=yes".to_owned());
         }
-        if step == "services" && self.before_edges.contains(&workload.component) {
+        if step == "services" && self.pre_edge_services.contains(&workload.component) {
             lines.push("precedes_edges=yes".to_owned());
         }
-        if workload.to_build().is_some() {
+        if workload.required_build().is_some() {
             lines.push(format!(
                 "dockerfile={}/Dockerfile",
                 dockerfile::folder(plan, workload)
             ));
         }
         if matches!(workload.kind, Kind::Scheduled(_))
-            && plan.migrations().any(|(own, _)| workload.awaits(own))
+            && plan
+                .migrations()
+                .any(|(own, _)| workload.awaits_migration_of(own))
         {
-            lines.extend(task::timer_of(plan, member).map(|timer| format!("timer={timer}")));
+            lines.extend(task::member_timer(plan, member).map(|timer| format!("timer={timer}")));
         }
         let limit = workload
             .start_timeout
-            .or(is_application.then_some(readiness::STARTING));
+            .or(is_application.then_some(readiness::STARTUP_GRACE));
         lines.extend(limit.map(|limit| format!("start_limit={}", limit.as_secs())));
-        if workload.settles.as_secs() > 0 {
-            lines.push(format!("settles={}", workload.settles.as_secs()));
+        if workload.settle_time.as_secs() > 0 {
+            lines.push(format!("settles={}", workload.settle_time.as_secs()));
         }
         lines
     }
@@ -88,8 +90,11 @@ impl Scripts<'_> {
         workload: &Workload,
         member: &Member,
     ) -> [(&'static str, Option<String>); 6] {
-        let ask = |args: Option<&Vec<_>>| args.map(|args| self.query(member, args));
-        let tries = workload.tries.as_ref().and_then(|args| args.split_first());
+        let query_for = |args: Option<&Vec<_>>| args.map(|args| self.query(member, args));
+        let tries = workload
+            .config_test
+            .as_ref()
+            .and_then(|args| args.split_first());
         let validate = tries.map(|(program, args)| {
             let run = "docker compose run --rm --no-deps -T --entrypoint".split(' ');
             let run = run.chain([program.as_str(), member.name.as_str()]);
@@ -102,17 +107,17 @@ impl Scripts<'_> {
             ("validate", validate),
             ("setup", setup),
             ("serves", serves.map(|[_, command]| command)),
-            ("is_primary", ask(workload.leads.as_ref())),
-            ("switch_over", ask(workload.switchover.as_ref())),
+            ("is_primary", query_for(workload.leads.as_ref())),
+            ("switch_over", query_for(workload.switchover.as_ref())),
             (
                 "switch_back",
-                ask(workload.membership.settle.get(&member.name)),
+                query_for(workload.membership.settle.get(&member.name)),
             ),
         ]
     }
 
     /// The commands that take a server out of the load balancers of its own host, and those that put it back.
-    fn draining(
+    fn drain_commands(
         &self,
         machine: &Machine<'_>,
         workload: &Workload,
@@ -140,11 +145,14 @@ impl Scripts<'_> {
     }
 
     /// What a change of each of its files and certificates needs, beyond what Compose does.
-    fn costs(&self, files: &FileTree, workload: &Workload, member: &Member) -> Vec<String> {
+    fn change_costs(&self, files: &FileTree, workload: &Workload, member: &Member) -> Vec<String> {
         let mut lines = Vec::new();
         let mut add = |path: &str, commands: Vec<String>| {
             if !commands.is_empty() {
-                lines.extend(conditional(&shell::line(["is_changed", path]), &commands));
+                lines.extend(shell_conditional(
+                    &shell::line(["is_changed", path]),
+                    &commands,
+                ));
             }
         };
         for (path, file) in files.iter() {
@@ -152,55 +160,69 @@ impl Scripts<'_> {
             if file.impact.workloads.contains(member.name.as_str())
                 && !is_compose_file(path.as_str())
             {
-                add(path.as_str(), self.of_file(&file.impact, member));
+                add(path.as_str(), self.file_change_lines(&file.impact, member));
             }
         }
         let provided = workload
-            .provided
+            .provided_files
             .iter()
             .map(|item| (item.name.to_string(), &item.cost));
-        let serves = workload.tls.iter().flat_map(|tls| &tls.serves);
-        let internal =
-            serves.map(|item| (format!("{}/{}", Tls::FOLDER, member.name), &item.renewal));
+        let serves = workload.tls.iter().flat_map(|tls| &tls.server_certificate);
+        let internal = serves.map(|item| {
+            (
+                format!("{}/{}", Tls::FOLDER, member.name),
+                &item.renewal_cost,
+            )
+        });
         for (folder, cost) in provided.chain(internal) {
             let path = format!("provided/{folder}/{}", Content::CHAIN);
-            add(&path, self.of_cost(cost, member));
+            add(&path, self.cost_lines(cost, member));
         }
         lines
     }
 
-    fn of_file(&self, impact: &Impact, member: &Member) -> Vec<String> {
+    fn file_change_lines(&self, impact: &Impact, member: &Member) -> Vec<String> {
         // These are in a label of the container.
         let whole = match matches!(impact.cost, Cost::Restart | Cost::Recreate) {
             true => Vec::new(),
-            false => self.of_cost(&impact.cost, member),
+            false => self.cost_lines(&impact.cost, member),
         };
         if impact.keys.is_empty() {
             return whole;
         }
         let keys = impact.keys.iter().rev();
-        let keys = keys.filter(|(key, _)| !key.ends_with(crate::plan::cost::ONLY_REMOVED));
+        let keys = keys.filter(|(key, _)| !key.ends_with(crate::plan::cost::REMOVAL_SUFFIX));
         let keys = keys.flat_map(|(key, cost)| {
-            let commands = self.of_cost(cost, member);
-            conditional(&shell::line(["takes_key", key]), &commands)
+            let commands = self.cost_lines(cost, member);
+            shell_conditional(&shell::line(["takes_key", key]), &commands)
         });
-        keys.chain(conditional("has_other_keys", &whole)).collect()
+        keys.chain(shell_conditional("has_other_keys", &whole))
+            .collect()
     }
 
-    fn of_cost(&self, cost: &Cost, member: &Member) -> Vec<String> {
-        let at = |phase: &str, how: &str| {
-            format!("at {phase} {}", self.run(member, &shell::split_words(how)))
+    fn cost_lines(&self, cost: &Cost, member: &Member) -> Vec<String> {
+        let at = |phase: &str, command_line: &str| {
+            format!(
+                "at {phase} {}",
+                self.run(member, &shell::split_words(command_line))
+            )
         };
         let restart = "at restart renews".to_owned();
         match cost {
             Cost::Nothing => Vec::new(),
-            Cost::Reload(how) => vec![at("reload", how)],
+            Cost::Reload(command_line) => vec![at("reload", command_line)],
             Cost::Restart | Cost::Recreate => vec![restart],
             Cost::Steps(steps) => {
-                let first = steps.first.iter().map(|how| at("first", how));
-                let last = steps.last.iter().map(|how| at("last", how));
+                let first = steps
+                    .first
+                    .iter()
+                    .map(|command_line| at("first", command_line));
+                let last = steps
+                    .post_command
+                    .iter()
+                    .map(|command_line| at("last", command_line));
                 first
-                    .chain(steps.renews.then_some(restart))
+                    .chain(steps.needs_restart.then_some(restart))
                     .chain(last)
                     .collect()
             }

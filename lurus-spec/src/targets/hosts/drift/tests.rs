@@ -11,7 +11,7 @@ use crate::product::service::Service;
 use crate::template::check_against;
 
 /// Two web servers on the first host, which is the only one whose metrics are collected.
-fn watched() -> Cluster {
+fn monitored_cluster() -> Cluster {
     let mut cluster = cluster();
     cluster.add(NodeExporter::new("hosts").on([NODES[0]]));
     cluster.add(Web::new("web").on([NODES[0]]).each(2));
@@ -23,7 +23,7 @@ fn watched() -> Cluster {
 
 #[test]
 fn a_host_tells_its_differences_where_they_are_collected() {
-    let cluster = watched();
+    let cluster = monitored_cluster();
     let compiled = compile(&cluster).expect("a cluster without errors");
     let paths = compiled.tree.iter().map(|(path, _)| path.as_str());
     let paths: Vec<&str> = paths.filter(|path| path.contains("differences")).collect();
@@ -75,13 +75,13 @@ fn a_host_that_was_never_compared_is_noticed() {
 fn the_script_asks_what_status_asks() {
     let errors = check_against(TEMPLATE, &Script::default());
     assert!(errors.is_empty(), "{errors:?}");
-    let mut plan = plan(&watched(), "hosts");
+    let mut plan = plan(&monitored_cluster(), "hosts");
     let comparison = DriftCheck {
         what: Words::from("the users' rights"),
         members: vec![name!("web-1"), name!("web-2")],
         command: ["compare", "all users"].map(str::to_owned).to_vec(),
     };
-    plan.comparisons.insert(name!("web"), vec![comparison]);
+    plan.drift_checks.insert(name!("web"), vec![comparison]);
     let scripts = scripts(&plan, &Index::of(&plan));
     let script = scripts.into_values().next().expect("one host tells");
     for part in [

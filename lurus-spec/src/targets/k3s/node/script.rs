@@ -39,14 +39,14 @@ pub(in crate::targets::k3s) fn text(plan: &Plan) -> String {
         project: plan.identity().project(),
         host: "$host",
         api: API_PORT.to_string(),
-        renews: K3s::RENEWS_WITHIN,
-        mark: plan.identity().mark("image"),
+        renews: K3s::RENEWAL_WINDOW_SECONDS,
+        mark: plan.identity().kubernetes_label("image"),
     };
     template::render(PATH, TEMPLATE, &script)
 }
 
 /// The line that runs the script on a host.
-pub(super) fn call(plan: &Plan, host: &str, args: &[&str]) -> String {
+pub(super) fn script_command(plan: &Plan, host: &str, args: &[&str]) -> String {
     let (args, folder) = (shell::line(args), &plan.folder);
     format!("ssh {host} sudo sh -s {args} < generated/{folder}/k3s/{PATH}")
 }

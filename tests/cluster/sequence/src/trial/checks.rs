@@ -9,57 +9,58 @@ use super::{Scenario, Snapshot};
 use crate::light;
 use crate::machines::{Facts, Host, differences};
 use crate::one_server;
-use crate::output::{Outcome, is_preparation, names, verb};
+use crate::output::{Outcome, is_preparation, names, subcommand_of};
 use crate::requests::{Kind, Request, now, recovery_window};
 use crate::site::{ROLLOUT, STATUS, eventually};
 use crate::step::Operation;
 
 /// The seconds in which a host has lost its power, and by which a replica may lag.
-const POWER_CUT: f64 = 5.0;
+const POWER_CUT_SECONDS: f64 = 5.0;
 /// chrony cannot reload this file.
-const CHRONY: &str = "file /etc/chrony/conf.d/60-lurus-shop.conf";
+const CHRONY_FILE: &str = "file /etc/chrony/conf.d/60-lurus-shop.conf";
 
 impl Scenario<'_> {
     /// Notes each check that fails, and returns the figures of the step.
-    pub(super) fn check(&mut self, got_out: bool) -> Result<String> {
-        let (end, timeout) = (now(), if got_out { 60.0 } else { 10.0 });
-        self.note("members", eventually(timeout, || self.member_lists()));
-        if got_out {
-            self.snapshot()?;
+    pub(super) fn check(&mut self, has_recovered: bool) -> Result<String> {
+        let (end, timeout) = (now(), if has_recovered { 60.0 } else { 10.0 });
+        self.record_check("members", eventually(timeout, || self.check_member_lists()));
+        if has_recovered {
+            self.take_snapshot()?;
             let checks: [(_, fn(&Self) -> _); _] = [
-                ("rollout", Self::nothing_to_do),
-                ("compose", Self::compose_would_recreate_nothing),
-                ("restarts", Self::restarts),
-                ("description", Self::runs_as_described),
-                ("secrets", Self::secrets),
-                ("outside", Self::is_reached_from_outside),
-                ("logs", Self::logs_are_kept),
-                ("operation", Self::had_its_effect),
+                ("rollout", Self::check_nothing_pending),
+                ("compose", Self::check_no_compose_drift),
+                ("restarts", Self::check_restarts),
+                ("description", Self::check_matches_description),
+                ("secrets", Self::check_rotated_secrets),
+                ("outside", Self::check_external_access),
+                ("logs", Self::check_logs_retained),
+                ("operation", Self::check_effect),
             ];
-            let trial = &*self;
+            let scenario = &*self;
             let results = thread::scope(|scope| {
-                let running = checks.map(|(name, check)| (name, scope.spawn(move || check(trial))));
+                let running =
+                    checks.map(|(name, check)| (name, scope.spawn(move || check(scenario))));
                 running.map(|(name, check)| (name, check.join().expect("no check panics")))
             });
             for (name, result) in results {
-                self.note(name, result);
+                self.record_check(name, result);
             }
         }
         if self.commands.last().is_none_or(Outcome::succeeded) {
             let retired = self.retire_hosts();
-            self.note("former hosts", retired);
+            self.record_check("former hosts", retired);
         }
-        self.note(
+        self.record_check(
             "requests",
-            eventually(timeout, || self.clients.served_since(end)),
+            eventually(timeout, || self.clients.check_served_since(end)),
         );
         let requests = self.clients.stop()?;
-        self.note("requests", self.check_failures_expected(&requests));
-        self.note("pause", self.pauses_fit_the_claim(&requests));
-        self.note("lock", self.check_migration_yielded(&requests));
-        let writes = self.no_write_is_lost(&requests);
-        self.note("writes", writes);
-        self.note("documents", self.documents_are_intact());
+        self.record_check("requests", self.check_failures_expected(&requests));
+        self.record_check("pause", self.check_failover_claim(&requests));
+        self.record_check("lock", self.check_migration_yielded(&requests));
+        let writes = self.check_no_lost_writes(&requests);
+        self.record_check("writes", writes);
+        self.record_check("documents", self.check_documents_intact());
         if self.site.description.hosts.len() == 1
             && matches!(self.step.operation, Operation::Move { .. })
         {
@@ -86,16 +87,16 @@ impl Scenario<'_> {
         ))
     }
 
-    fn no_write_is_lost(&mut self, requests: &[Request]) -> Result<()> {
-        let given_up = self.discarded_by_restore();
+    fn check_no_lost_writes(&mut self, requests: &[Request]) -> Result<()> {
+        let discarded = self.discarded_window();
         for write in requests.iter().filter(|one| one.is_acknowledged_write()) {
-            if !given_up.as_ref().is_some_and(|time| write.overlaps(time)) {
+            if !discarded.as_ref().is_some_and(|time| write.overlaps(time)) {
                 self.site.acknowledged.insert(write.id.clone());
             }
         }
         if self.site.description.is_light {
             // A message that a stopped consumer had taken is delivered again after 30 s.
-            let lost = eventually(60.0, || self.lost_by_redis(requests))?;
+            let lost = eventually(60.0, || self.check_redis_losses(requests))?;
             let keys = self.site.acknowledged.len() * 2 - self.site.lost_keys.len();
             println!(
                 "Redis has lost {} of {keys} keys, and NATS no message",
@@ -111,24 +112,24 @@ impl Scenario<'_> {
             .acknowledged
             .iter()
             .filter(|id| !rows.contains(id.as_str()));
-        none("acknowledged writes are lost", lost)?;
+        ensure_none("acknowledged writes are lost", lost)?;
 
         let first_stage = self.stages.first().map_or(0.0, |(time, _)| *time);
-        let undone = given_up.map_or(0.0..0.0, |time| time.start..first_stage);
+        let undone = discarded.map_or(0.0..0.0, |time| time.start..first_stage);
         let undone = requests
             .iter()
             .filter(|one| undone.contains(&one.began) && undone.contains(&one.ended));
         let kept = undone
             .map(|one| &one.id)
             .filter(|id| rows.contains(id.as_str()));
-        none(
+        ensure_none(
             "writes from after the target of the restore are there",
             kept,
         )
     }
 
     /// The application reads each document with its author, its key and its file.
-    fn documents_are_intact(&self) -> Result<()> {
+    fn check_documents_intact(&self) -> Result<()> {
         let site = &self.site;
         if site.description.is_light {
             return Ok(());
@@ -143,17 +144,18 @@ impl Scenario<'_> {
                 .or_insert_with(|| "it is missing".to_owned());
         }
         states.retain(|_, state| state.as_str() != "intact");
-        none(
+        ensure_none(
             "the application cannot read these",
             states.iter().map(|(id, state)| format!("{id}: {state}")),
         )
     }
 
     /// Fails unless all that is missing are keys that a dying master had not passed on, or those of a shard without any copy.
-    fn lost_by_redis(&self, requests: &[Request]) -> Result<Vec<String>> {
+    fn check_redis_losses(&self, requests: &[Request]) -> Result<Vec<String>> {
         let is_unreplicated = |one: &&Request| {
-            let mut shocks = self.shocks.iter();
-            shocks.any(|time| one.overlaps(&(time - POWER_CUT..time + POWER_CUT)))
+            let mut disruptions = self.disruption_times.iter();
+            disruptions
+                .any(|time| one.overlaps(&(time - POWER_CUT_SECONDS..time + POWER_CUT_SECONDS)))
         };
         let unreplicated = requests.iter().filter(is_unreplicated);
         let unreplicated = BTreeSet::from_iter(unreplicated.map(|one| one.id.as_str()));
@@ -164,20 +166,20 @@ impl Scenario<'_> {
             Some((_, id)) => !unreplicated.contains(id),
         });
         if matches!(self.step.operation, Operation::Survive { .. })
-            && light::are_of_one_shard(&unexcused)
+            && light::are_in_one_shard(&unexcused)
         {
             unexcused.retain(|line| line.starts_with("message:"));
         }
-        none("acknowledged writes are lost", unexcused)?;
+        ensure_none("acknowledged writes are lost", unexcused)?;
         Ok(missing)
     }
 
     /// From the target of a restore to the end of the stage that replaces the data.
-    fn discarded_by_restore(&self) -> Option<std::ops::Range<f64>> {
+    fn discarded_window(&self) -> Option<std::ops::Range<f64>> {
         let is_announced = |command: &Outcome| command.text.contains("what was written");
         let target = self
             .intent
-            .target
+            .restore_target
             .filter(|_| self.commands.iter().any(is_announced))?;
         let is_later = |title: &str| {
             title.contains("start the restored")
@@ -185,16 +187,16 @@ impl Scenario<'_> {
                 || title.contains("restart")
         };
         let later = self.stages.iter().find(|(_, title)| is_later(title));
-        let ended = self.announced.last().map(|(_, time)| time.end);
+        let ended = self.announced_failures.last().map(|(_, time)| time.end);
         Some(target..later.map(|(time, _)| *time).or(ended)?)
     }
 
     fn check_failures_expected(&self, requests: &[Request]) -> Result<()> {
         let explained = self
-            .shocks
+            .disruption_times
             .iter()
             .map(|time| recovery_window(requests, *time));
-        let explained = Vec::from_iter(explained.chain(self.booting.iter().cloned()));
+        let explained = Vec::from_iter(explained.chain(self.boot_windows.iter().cloned()));
         // The gateway gives Redis 2 s. Such a request has passed every proxy.
         let is_own_timeout = |error: &str| {
             self.step.operation == Operation::Starve
@@ -202,7 +204,7 @@ impl Scenario<'_> {
         };
         let mut failures = BTreeMap::<String, usize>::new();
         for request in requests {
-            let mut announced = self.announced.iter();
+            let mut announced = self.announced_failures.iter();
             if let Some(error) = &request.error
                 && !is_own_timeout(error)
                 && !explained.iter().any(|time| request.overlaps(time))
@@ -216,7 +218,7 @@ impl Scenario<'_> {
             }
         }
         let total: usize = failures.values().sum();
-        none(
+        ensure_none(
             &format!("{total} failed that no plan announced and no disturbance explains"),
             failures
                 .iter()
@@ -224,51 +226,51 @@ impl Scenario<'_> {
         )
     }
 
-    pub(super) fn changed_nothing(&mut self, before: &Snapshot) -> Result<()> {
+    pub(super) fn check_nothing_changed(&mut self, before: &Snapshot) -> Result<()> {
         let mut changes = Vec::new();
-        for (host, facts) in self.snapshot()? {
+        for (host, facts) in self.take_snapshot()? {
             let keys = differences(&before[&host], &facts);
             changes.extend(keys.iter().map(|key| format!("{host}: {key}")));
         }
         let edited = self.site.run_ok("git status --porcelain")?;
         changes.extend(edited.lines().map(str::to_owned));
-        none("a refused command has changed something", changes)
+        ensure_none("a refused command has changed something", changes)
     }
 
     /// After a killed command, nobody may take the cluster for finished, or roll out over half a restore or rotation.
-    pub(super) fn interruption_is_known(&self, killed: &Outcome) -> Result<()> {
-        let is_restore = verb(&killed.line) == Some("restore");
+    pub(super) fn check_interruption_reported(&self, killed: &Outcome) -> Result<()> {
+        let is_restore = subcommand_of(&killed.command_line) == Some("restore");
         let mut stages = killed.stages().filter(|stage| stage.number > 0);
         let has_begun = stages.any(|stage| !(is_restore && is_preparation(stage.title)));
-        let line = match verb(&killed.line) {
+        let line = match subcommand_of(&killed.command_line) {
             Some("restore") => &format!("{ROLLOUT} --anyway=outage,unhealthy-member"),
-            Some("rotate") if !killed.line.contains(" --c") => ROLLOUT,
+            Some("rotate") if !killed.command_line.contains(" --c") => ROLLOUT,
             Some("rollout" | "reboot") => STATUS,
             _ => return Ok(()),
         };
-        let outcome = self.site.read(line)?;
+        let outcome = self.site.run_read_only(line)?;
         let is_known = !outcome.succeeded() && outcome.text.contains("unfinished");
         ensure!(is_known || !has_begun, "`{line}` says:\n{}", outcome.text);
         Ok(())
     }
 
-    fn nothing_to_do(&self) -> Result<()> {
+    fn check_nothing_pending(&self) -> Result<()> {
         let plan = self.site.run_ok("cargo xtask rollout shop --plan")?;
         ensure!(plan.contains("nothing to do"), "it has more to do:\n{plan}");
         Ok(())
     }
 
-    fn compose_would_recreate_nothing(&self) -> Result<()> {
+    fn check_no_compose_drift(&self) -> Result<()> {
         let mut members = Vec::new();
         for host in self.site.description.all_hosts() {
             let outdated = self.site.machines.facts(host, &["outdated_for_compose"])?;
             members.extend(outdated.into_keys());
         }
-        none("`docker compose up -d` would recreate these", members)
+        ensure_none("`docker compose up -d` would recreate these", members)
     }
 
     /// Asks the stores themselves, because `status` may count only containers.
-    pub(super) fn member_lists(&self) -> Result<()> {
+    pub(super) fn check_member_lists(&self) -> Result<()> {
         let (site, host) = (&self.site, self.site.primary_host()?);
         let (function, described) = if site.description.is_light {
             ("light_member_lists", light::described_members(site)?)
@@ -291,14 +293,14 @@ impl Scenario<'_> {
             let state = listed.get(member).map_or("not listed", String::as_str);
             format!("{member}: {state}")
         });
-        none(
+        ensure_none(
             "the stores' member lists differ from the description",
             problems,
         )
     }
 
     /// Without a change of the files, the command's own stages or their outages have to name what restarts.
-    fn restarts(&self) -> Result<()> {
+    fn check_restarts(&self) -> Result<()> {
         let [before, .., after] = self.snapshots.as_slice() else {
             return Ok(());
         };
@@ -309,50 +311,55 @@ impl Scenario<'_> {
         let outages = lines.filter_map(|line| line.trim_start().strip_prefix("outage: "));
         let announced = actions.map(String::as_str).chain(outages);
         let in_stages = announced.flat_map(names).collect();
-        let named = self.intent.named.as_ref().unwrap_or(&in_stages);
-        let mut surprises = Vec::new();
+        let named = self.intent.named_by_diff.as_ref().unwrap_or(&in_stages);
+        let mut unexpected = Vec::new();
         for (host, facts) in before {
-            if self.fault.has_struck && !self.is_only_blocked() || self.intent.hosts.contains(host)
+            if self.fault.was_injected && !self.is_only_blocked()
+                || self.intent.hosts.contains(host)
             {
                 continue;
             }
             for key in differences(facts, &after[host]) {
                 if let Some(member) = key.strip_prefix("member ") {
                     let component = member.rsplit_once('-').map_or(member, |(name, _)| name);
-                    let is_restored = self.intent.target.is_some() && named.contains(component);
+                    let is_restored =
+                        self.intent.restore_target.is_some() && named.contains(component);
                     if !named.contains(member) && !is_restored {
-                        surprises.push(member.to_owned());
+                        unexpected.push(member.to_owned());
                     }
                 } else if key == "boot"
-                    || key == "chrony" && facts.get(CHRONY) == after[host].get(CHRONY)
+                    || key == "chrony" && facts.get(CHRONY_FILE) == after[host].get(CHRONY_FILE)
                 {
-                    surprises.push(format!("{key} of {host}"));
+                    unexpected.push(format!("{key} of {host}"));
                 }
             }
         }
-        none("these have restarted unannounced", surprises)
+        ensure_none("these have restarted unannounced", unexpected)
     }
 
     /// Turns off the hosts that are no longer described. They may have neither members nor secrets.
     fn retire_hosts(&mut self) -> Result<()> {
-        let mut left = Vec::new();
+        let mut leftovers = Vec::new();
         for host in self.site.machines.running.clone() {
             if !self.site.description.all_hosts().contains(&host) {
                 for key in self.site.machines.facts(host, &["snapshot"])?.keys() {
                     if key.starts_with("member ") || key.ends_with(".env") || key.ends_with(".key")
                     {
-                        left.push(format!("{host}: {key}"));
+                        leftovers.push(format!("{host}: {key}"));
                     }
                 }
                 self.site.machines.power_off(host)?;
             }
         }
-        none("something is left", left)
+        ensure_none("something is left", leftovers)
     }
 }
 
 /// Fails with the first of these, if there are any.
-pub(crate) fn none(what: &str, items: impl IntoIterator<Item = impl ToString>) -> Result<()> {
+pub(crate) fn ensure_none(
+    what: &str,
+    items: impl IntoIterator<Item = impl ToString>,
+) -> Result<()> {
     const MAX_LISTED: usize = 12;
     let mut items = Vec::from_iter(items.into_iter().map(|item| item.to_string()));
     if items.len() > MAX_LISTED {

@@ -8,11 +8,11 @@ use fs_err as fs;
 
 use super::Scenario;
 use super::terminal::interrupt;
-use crate::clients::NOT_IN_DNS;
+use crate::clients::NOT_IN_DNS_FILE;
 use crate::machines::Host;
 use crate::requests::now;
 use crate::site::{ROLLOUT, Site, eventually};
-use crate::step::{Disturbance, Moment, Step};
+use crate::step::{Disturbance, Step, Trigger};
 
 /// The hosts that a disturbance hits, each with the number of its members.
 type Victims = Vec<(usize, Host)>;
@@ -20,10 +20,10 @@ type Victims = Vec<(usize, Host)>;
 #[derive(Default)]
 pub(super) struct Fault {
     /// The disturbances that are still to come.
-    pending: VecDeque<(Disturbance, Moment, Victims)>,
+    pending: VecDeque<(Disturbance, Trigger, Victims)>,
     /// Those that have struck, and have not ended.
     active: Vec<(Disturbance, Victims)>,
-    pub(super) has_struck: bool,
+    pub(super) was_injected: bool,
     /// The stage at which one has last struck.
     pub(super) stage: usize,
     /// Whether one has struck the latest command.
@@ -33,7 +33,7 @@ pub(super) struct Fault {
 
 impl Fault {
     /// `primary` and `standby` mean the roles at the beginning of the step.
-    pub(super) fn aim(site: &Site, step: &Step) -> Result<Self> {
+    pub(super) fn select_victims(site: &Site, step: &Step) -> Result<Self> {
         use Disturbance::{
             EtcdRemoved, Frozen, HostLost, HostReturns, IdleTransaction, Killed, LostAnswer,
             OtherClone, Reverted, Unready,
@@ -58,7 +58,7 @@ impl Fault {
         Ok(fault)
     }
 
-    pub(super) fn next_moment(&self) -> Option<&Moment> {
+    pub(super) fn next_trigger(&self) -> Option<&Trigger> {
         self.pending.front().map(|(_, moment, _)| moment)
     }
 
@@ -75,14 +75,14 @@ impl Fault {
     }
 
     /// Goes on to the disturbance after the next one.
-    pub(super) fn pass(&mut self) {
+    pub(super) fn advance(&mut self) {
         self.pending.pop_front();
     }
 }
 
 impl Scenario<'_> {
-    pub(super) fn strikes_at(&self, moment: &Moment) -> bool {
-        self.fault.next_moment() == Some(moment)
+    pub(super) fn is_next_trigger(&self, moment: &Trigger) -> bool {
+        self.fault.next_trigger() == Some(moment)
     }
 
     pub(super) fn is_disturbed_by(&self, disturbance: &Disturbance) -> bool {
@@ -93,20 +93,20 @@ impl Scenario<'_> {
     }
 
     /// Causes the next disturbance.
-    pub(super) fn strike(&mut self, command: Option<&mut Child>) -> Result<()> {
+    pub(super) fn inject_disturbance(&mut self, command: Option<&mut Child>) -> Result<()> {
         let Some((disturbance, moment, victims)) = self.fault.pending.front().cloned() else {
             return Ok(());
         };
         println!("!! {disturbance:?} {victims:?}");
-        (self.fault.has_struck, self.fault.has_hit_command) = (true, command.is_some());
+        (self.fault.was_injected, self.fault.has_hit_command) = (true, command.is_some());
         let machines = &mut self.site.machines;
         if !victims.is_empty() {
-            self.shocks.push(now());
+            self.disruption_times.push(now());
         }
         match disturbance {
             Disturbance::Killed | Disturbance::OtherClone => command.map_or(Ok(()), Child::kill)?,
             Disturbance::Reverted => command.map_or(Ok(()), |child| interrupt(child))?,
-            Disturbance::LostAnswer if moment == Moment::Each => {
+            Disturbance::LostAnswer if moment == Trigger::EachStage => {
                 fs::create_dir_all(machines.path("drops/kinds"))?
             }
             Disturbance::LostAnswer => {
@@ -118,76 +118,82 @@ impl Scenario<'_> {
                 self.host_losses.push(now());
                 self.fault.has_dead_host = true;
             }
-            Disturbance::Frozen { .. } => self.on_victims(&victims, "freeze")?,
-            Disturbance::Unready { .. } => self.on_victims(&victims, "sicken")?,
-            Disturbance::EtcdRemoved { .. } => self.on_victims(&victims, "leave_etcd")?,
+            Disturbance::Frozen { .. } => self.run_on_victims(&victims, "freeze")?,
+            Disturbance::Unready { .. } => self.run_on_victims(&victims, "sicken")?,
+            Disturbance::EtcdRemoved { .. } => self.run_on_victims(&victims, "leave_etcd")?,
             Disturbance::IdleTransaction => self.leave_transaction_idle()?,
         }
         self.fault.active.push((disturbance, victims));
-        if moment != Moment::Each {
-            self.fault.pass();
+        if moment != Trigger::EachStage {
+            self.fault.advance();
         }
         Ok(())
     }
 
     /// "Fix the cause" of the last command's end. Returns the command that the manual then asks for, if any.
-    pub(super) fn heal(&mut self) -> Result<Option<String>> {
-        let (mut next, was_lasting) = (None, self.fault.is_persistent());
+    pub(super) fn clear_disturbance(&mut self) -> Result<Option<String>> {
+        let (mut next, was_persistent) = (None, self.fault.is_persistent());
         let is_cut_short = self.fault.has_hit_command
             && self.commands.last().is_some_and(|last| !last.succeeded());
-        let staying = if is_cut_short {
+        let remaining_count = if is_cut_short {
             self.fault.active.len().saturating_sub(1)
         } else {
             0
         };
         let mut has_booted = false;
-        for (disturbance, victims) in self.fault.active.split_off(staying).into_iter().rev() {
+        for (disturbance, victims) in self
+            .fault
+            .active
+            .split_off(remaining_count)
+            .into_iter()
+            .rev()
+        {
             has_booted |= matches!(disturbance, Disturbance::HostReturns { .. });
             match disturbance {
                 Disturbance::Killed | Disturbance::Reverted | Disturbance::EtcdRemoved { .. } => {}
-                Disturbance::OtherClone => self.site.change_clone()?,
+                Disturbance::OtherClone => self.site.switch_clone()?,
                 Disturbance::LostAnswer => fs::remove_dir_all(self.site.machines.path("drops"))?,
-                Disturbance::HostReturns { .. } => self.revive(victims[0].1)?,
+                Disturbance::HostReturns { .. } => self.revive_host(victims[0].1)?,
                 Disturbance::HostLost { .. }
                     if !self.site.description.hosts.contains(&victims[0].1) => {}
                 Disturbance::HostLost { .. } => {
                     self.site.machines.install(&[victims[0].1])?;
                     next = Some(ROLLOUT.to_owned());
                 }
-                Disturbance::Frozen { .. } => self.on_victims(&victims, "thaw")?,
-                Disturbance::Unready { .. } => self.on_victims(&victims, "cure")?,
+                Disturbance::Frozen { .. } => self.run_on_victims(&victims, "thaw")?,
+                Disturbance::Unready { .. } => self.run_on_victims(&victims, "cure")?,
                 Disturbance::IdleTransaction => {
                     self.end_idle_transaction()?;
                     next = Some(ROLLOUT.to_owned());
                 }
             }
         }
-        if was_lasting && !self.fault.is_persistent() {
+        if was_persistent && !self.fault.is_persistent() {
             println!("!! healed");
             // An unfinished operation may keep members unhealthy: then the commands have to say what helps.
             let began = now();
             eventually(60.0, || self.members_are_ready()).ok();
             if has_booted {
                 // Its edge sends requests to every instance, until it has checked them twice.
-                self.booting.push(began..now());
+                self.boot_windows.push(began..now());
             }
         }
         Ok(next)
     }
 
-    fn revive(&mut self, host: Host) -> Result<()> {
+    fn revive_host(&mut self, host: Host) -> Result<()> {
         let machines = &mut self.site.machines;
         if self
             .commands
             .iter()
             .any(|command| command.text.contains("keep it out of DNS"))
         {
-            fs::write(machines.path(NOT_IN_DNS), machines.ssh_address(host))?;
+            fs::write(machines.path(NOT_IN_DNS_FILE), machines.ssh_address(host))?;
         }
         machines.power_on(host)
     }
 
-    fn on_victims(&self, victims: &Victims, function: &str) -> Result<()> {
+    fn run_on_victims(&self, victims: &Victims, function: &str) -> Result<()> {
         for (number, host) in victims {
             self.site
                 .machines

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result, ensure};
 
-use super::{Scenario, none};
-use crate::description::KEY;
+use super::{Scenario, ensure_none};
+use crate::description::ENCRYPTION_KEY;
 use crate::machines::Host;
 use crate::output::is_preparation;
 use crate::site::Site;
-use crate::step::{Disturbance, Moment, Operation, Scope};
+use crate::step::{Disturbance, Operation, Scope, Trigger};
 
 /// It grows with each promotion in PostgreSQL.
 pub(super) fn timeline(site: &Site) -> Result<u32> {
@@ -21,7 +21,7 @@ pub(super) fn timeline(site: &Site) -> Result<u32> {
 }
 
 impl Scenario<'_> {
-    pub(super) fn runs_as_described(&self) -> Result<()> {
+    pub(super) fn check_matches_description(&self) -> Result<()> {
         let (site, description) = (&self.site, &self.site.description);
         let mut problems = Vec::new();
         let mut compare = |what: &str, found: String, described: String| {
@@ -34,7 +34,7 @@ impl Scenario<'_> {
             compare(&member, image, description.application(description.release));
         }
         if description.is_light {
-            return none("members do not run as described", problems);
+            return ensure_none("members do not run as described", problems);
         }
         let show = description
             .parameters()
@@ -62,46 +62,49 @@ impl Scenario<'_> {
         {
             problems.push("the migration has not run".to_owned());
         }
-        none("members do not run as described", problems)
+        ensure_none("members do not run as described", problems)
     }
 
     /// Exactly the passwords that were rotated have changed.
-    pub(super) fn secrets(&self) -> Result<()> {
+    pub(super) fn check_rotated_secrets(&self) -> Result<()> {
         let now = self.site.secrets()?;
-        let problems = self.before.secrets.iter().filter(|(name, value)| {
-            let is_rotated = matches!(&self.step.operation, Operation::Rotate { what } if what == *name || what == "passwords" && *name != KEY);
+        let problems = self.initial_state.secrets.iter().filter(|(name, value)| {
+            let is_rotated = matches!(&self.step.operation, Operation::Rotate { what } if what == *name || what == "passwords" && *name != ENCRYPTION_KEY);
             now.get(*name).is_none_or(|new| (new != *value) != is_rotated)
         });
-        none(
+        ensure_none(
             "these have changed, or should have",
             problems.map(|(name, _)| name),
         )
     }
 
     /// Only a process from before the restore can remember a write that the restore has undone.
-    fn no_old_process_has_written(&self) -> Result<()> {
-        let target = self.intent.target.context("the restore has no target")?;
+    fn check_no_stale_writes(&self) -> Result<()> {
+        let target = self
+            .intent
+            .restore_target
+            .context("the restore has no target")?;
         let undone = self.site.sql(&format!(
             "SELECT id FROM remembered WHERE at > to_timestamp({target}) AND id IS NOT NULL \
              EXCEPT TABLE ledger"
         ))?;
-        none(
+        ensure_none(
             "a process that remembers these undone writes has written to the restored data",
             undone.lines(),
         )
     }
 
-    pub(super) fn had_its_effect(&self) -> Result<()> {
+    pub(super) fn check_effect(&self) -> Result<()> {
         let operation = &self.step.operation;
-        let promotions = timeline(self.site)? - self.before.timeline;
+        let promotions = timeline(self.site)? - self.initial_state.timeline;
         // Stopped between two members, a command has no reason to repeat anything.
         let is_orderly = matches!(
             self.step.disturbances[..],
-            [] | [(Disturbance::Killed, Moment::Title(_))]
+            [] | [(Disturbance::Killed, Trigger::Title(_))]
         );
         if let Operation::Reboot { .. } = operation {
             for &host in &self.intent.hosts {
-                let boots = self.changes(host, "boot");
+                let boots = self.count_changes(host, "boot");
                 ensure!(
                     boots == 1 || boots > 1 && !is_orderly,
                     "{host} rebooted {boots} times"
@@ -109,7 +112,10 @@ impl Scenario<'_> {
             }
             ensure!(promotions <= 1 || !is_orderly, "{promotions} failovers");
         } else if let Operation::Restart { component } = operation {
-            none("these have not restarted", self.untouched(component))?;
+            ensure_none(
+                "these have not restarted",
+                self.unrestarted_members(component),
+            )?;
         } else if let Operation::Rotate { what } = operation {
             match what.as_str() {
                 "certificates" => self.all_replaced("/tls.crt")?,
@@ -117,7 +123,7 @@ impl Scenario<'_> {
                 _ if is_orderly => {
                     ensure!(promotions <= 1, "{promotions} failovers");
                     for (member, host) in self.site.description.members("pg") {
-                        let restarts = self.changes(host, &format!("member {member}"));
+                        let restarts = self.count_changes(host, &format!("member {member}"));
                         ensure!(restarts <= 1, "{member} restarted again after the resume");
                     }
                 }
@@ -133,16 +139,19 @@ impl Scenario<'_> {
                 numbers.is_sorted() || self.fault.has_dead_host,
                 "a finished stage was repeated"
             );
-            let kept = self.untouched("web");
+            let kept = self.unrestarted_members("web");
             ensure!(
                 kept.is_empty(),
                 "{kept:?} may still cache the replaced data"
             );
             if *scope != Scope::Table {
-                self.no_old_process_has_written()?;
+                self.check_no_stale_writes()?;
             }
-        } else if *operation == Operation::BadRelease && !self.fault.has_struck {
-            let (all, kept) = (self.site.description.members("web"), self.untouched("web"));
+        } else if *operation == Operation::BadRelease && !self.fault.was_injected {
+            let (all, kept) = (
+                self.site.description.members("web"),
+                self.unrestarted_members("web"),
+            );
             ensure!(kept.len() + 1 >= all.len(), "it has spared only {kept:?}");
         } else if *operation == Operation::Grow && is_orderly {
             let log = self.site.run_ok("cargo xtask logs shop backups-1")?;
@@ -175,7 +184,7 @@ impl Scenario<'_> {
             let (member, host) = self.site.primary()?;
             let newest = self.site.machines.exec(host, &["newest_backup", &member])?;
             ensure!(
-                newest.parse::<f64>()? > self.before.time,
+                newest.parse::<f64>()? > self.initial_state.time,
                 "there is no new backup"
             );
         } else if *operation == Operation::Copy {
@@ -188,7 +197,7 @@ impl Scenario<'_> {
                     .filter_map(|row| row.strip_prefix("scrubbed-")),
             );
             let rows = self.site.acknowledged.iter();
-            none(
+            ensure_none(
                 "staging lacks scrubbed rows",
                 rows.filter(|id| !copied.contains(id.as_str())),
             )?;
@@ -197,14 +206,15 @@ impl Scenario<'_> {
     }
 
     /// The members that have not restarted.
-    fn untouched(&self, component: &str) -> Vec<String> {
+    fn unrestarted_members(&self, component: &str) -> Vec<String> {
         let mut members = self.site.description.members(component);
-        members.retain(|(member, host)| self.changes(*host, &format!("member {member}")) == 0);
+        members
+            .retain(|(member, host)| self.count_changes(*host, &format!("member {member}")) == 0);
         members.into_iter().map(|(member, _)| member).collect()
     }
 
     /// How often the snapshots have seen a new value.
-    fn changes(&self, host: Host, key: &str) -> usize {
+    fn count_changes(&self, host: Host, key: &str) -> usize {
         let values = self
             .snapshots
             .iter()
@@ -217,9 +227,9 @@ impl Scenario<'_> {
             let files = facts
                 .keys()
                 .filter(|key| key.contains("/tls.d/") && key.ends_with(file));
-            none(
+            ensure_none(
                 &format!("{host} has kept these"),
-                files.filter(|key| self.changes(host, key) == 0),
+                files.filter(|key| self.count_changes(host, key) == 0),
             )?;
         }
         Ok(())

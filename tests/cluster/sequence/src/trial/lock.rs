@@ -12,7 +12,7 @@ use crate::step::Disturbance;
 /// The seconds without any write that it may cost in all.
 const MAX_PAUSE: f64 = 10.0;
 /// Several writes a second are usual, so a longer gap between two is a stall.
-const USUAL_GAP: f64 = 2.0;
+const STALL_THRESHOLD: f64 = 2.0;
 
 const SESSION: &str = "FROM pg_stat_activity WHERE application_name = 'idle-transaction'";
 
@@ -59,7 +59,7 @@ impl Scenario<'_> {
         let mut stages = self.stages.iter();
         let migration = stages.find(|(_, title)| title.contains("the migration of"));
         let (began, _) = migration.context("no migration has begun")?;
-        let cost = stalled(requests, *began..self.blocker.ended);
+        let cost = total_stall_time(requests, *began..self.blocker.ended);
         println!("!! the blocked migration has stalled writes for {cost:.1} s");
         ensure!(cost <= MAX_PAUSE, "writes stalled for {cost:.1} s");
         Ok(())
@@ -67,13 +67,13 @@ impl Scenario<'_> {
 }
 
 /// The sum of the stalls in this time.
-fn stalled(requests: &[Request], time: Range<f64>) -> f64 {
+fn total_stall_time(requests: &[Request], time: Range<f64>) -> f64 {
     let writes = requests.iter().filter(|one| one.is_acknowledged_write());
-    let ends = writes.map(|one| one.ended).filter(|end| time.contains(end));
-    let mut moments = Vec::from_iter(ends.chain([time.start, time.end]));
+    let end_times = writes.map(|one| one.ended).filter(|end| time.contains(end));
+    let mut moments = Vec::from_iter(end_times.chain([time.start, time.end]));
     moments.sort_by(f64::total_cmp);
     let gaps = moments.array_windows().map(|[one, next]| next - one);
-    gaps.filter(|gap| *gap > USUAL_GAP).sum()
+    gaps.filter(|gap| *gap > STALL_THRESHOLD).sum()
 }
 
 #[cfg(test)]
@@ -90,8 +90,8 @@ mod tests {
             ended,
             error: None,
         });
-        assert!(stalled(&writes, 0.0..9.0) < MAX_PAUSE);
-        assert!(stalled(&writes, 0.0..15.5) > MAX_PAUSE);
-        assert!(stalled(&writes, 14.5..30.0) > MAX_PAUSE);
+        assert!(total_stall_time(&writes, 0.0..9.0) < MAX_PAUSE);
+        assert!(total_stall_time(&writes, 0.0..15.5) > MAX_PAUSE);
+        assert!(total_stall_time(&writes, 14.5..30.0) > MAX_PAUSE);
     }
 }

@@ -2,9 +2,9 @@
 
 use anyhow::{Context as _, Result, ensure};
 
-use super::{MAX_COMMANDS, SETTLING, Scenario};
+use super::{MAX_COMMANDS, SETTLE_SECONDS, Scenario};
 use crate::light;
-use crate::output::verb;
+use crate::output::subcommand_of;
 use crate::requests::{Kind, now};
 use crate::site::{ROLLOUT, STATUS, eventually};
 
@@ -14,7 +14,7 @@ const LIGHT_STORES: usize = 3;
 impl Scenario<'_> {
     pub(super) fn lose_majority(&mut self) -> Result<()> {
         let (lost, began) = (self.intent.hosts.clone(), now());
-        self.fault.has_struck = true;
+        self.fault.was_injected = true;
         for &host in &lost {
             self.site.machines.power_off(host)?;
         }
@@ -23,31 +23,31 @@ impl Scenario<'_> {
         } else {
             MAX_COMMANDS - 1
         };
-        while let Some(line) = eventually(SETTLING, || self.needed_procedure())? {
+        while let Some(line) = eventually(SETTLE_SECONDS, || self.needed_procedure())? {
             ensure!(
                 self.commands.len() < max,
                 "`{line}` would be more than one command for each store"
             );
-            ensure!(self.type_line(&line)?.succeeded(), "`{line}` has failed");
+            ensure!(self.run_command(&line)?.succeeded(), "`{line}` has failed");
         }
         self.site.machines.install(&lost)?;
         ensure!(
-            self.type_line(ROLLOUT)?.succeeded(),
+            self.run_command(ROLLOUT)?.succeeded(),
             "the rollout onto the new hosts has failed"
         );
-        self.announced.push((&Kind::ALL, began..now()));
+        self.announced_failures.push((&Kind::ALL, began..now()));
         light::remove_app_streams(self.site, self.step)?;
-        ensure!(self.advised_by_status()?.is_none(), "`status` advises more");
+        ensure!(self.status_advice()?.is_none(), "`status` advises more");
         Ok(())
     }
 
     /// `None` once the survivor is a primary or the three light stores have recovered, and `status` names no procedure.
     fn needed_procedure(&self) -> Result<Option<String>> {
-        let status = self.site.read(STATUS)?;
+        let status = self.site.run_read_only(STATUS)?;
         let Some(line) = status
-            .advice()
+            .advised_commands()
             .into_iter()
-            .find(|line| verb(line) == Some("run"))
+            .find(|line| subcommand_of(line) == Some("run"))
         else {
             if self.site.description.is_light {
                 // Each store needs a moment to notice.

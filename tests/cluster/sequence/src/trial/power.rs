@@ -11,17 +11,17 @@ const MAX_FAILBACK: f64 = 600.0;
 
 impl Scenario<'_> {
     pub(super) fn cut_power(&mut self) -> Result<()> {
-        self.fault.has_struck = true;
+        self.fault.was_injected = true;
         for host in self.intent.hosts.clone() {
             println!("!! {host} loses power");
-            self.shocks.push(now());
+            self.disruption_times.push(now());
             self.site.machines.power_off(host)?;
             self.host_losses.push(now());
             self.wait_for_clients()?;
             let began = now();
             self.site.machines.power_on(host)?;
             eventually(MAX_FAILBACK, || self.members_are_ready())?;
-            self.booting.push(began..now());
+            self.boot_windows.push(began..now());
             eventually(MAX_FAILBACK, || self.site.run_ok(STATUS))
                 .context("the cluster does not heal by itself")?;
             println!("!! healed {:.0} s after the boot", now() - began);

@@ -7,9 +7,9 @@ use anyhow::{Context as _, Result, ensure};
 use fs_err as fs;
 use serde::Deserialize;
 
-use super::{SETTLING, Scenario, Snapshot, none};
+use super::{SETTLE_SECONDS, Scenario, Snapshot, ensure_none};
 use crate::machines::{Facts, Host};
-use crate::output::{Outcome, verb};
+use crate::output::{Outcome, subcommand_of};
 use crate::site::eventually;
 use crate::step::{Disturbance, Operation};
 
@@ -32,11 +32,11 @@ impl Scenario<'_> {
         Ok(fs::write(path, "")?)
     }
 
-    pub(super) fn is_as_predicted(&self, outcome: &Outcome, before: &Snapshot) -> Result<()> {
+    pub(super) fn check_predictions(&self, outcome: &Outcome, before: &Snapshot) -> Result<()> {
         if !self.is_predictable(outcome) {
             return Ok(());
         }
-        let (machines, is_killed) = (&self.site.machines, outcome.code.is_none());
+        let (machines, is_killed) = (&self.site.machines, outcome.exit_code.is_none());
         let text = fs::read_to_string(machines.path(FILE))?;
         // A kill may have cut the last line, and then its stage has not begun.
         let lines = text.split_inclusive('\n').filter(|one| one.ends_with('\n'));
@@ -49,11 +49,18 @@ impl Scenario<'_> {
         let mut after = Snapshot::new();
         for &host in &machines.running {
             // A killed command may have left the host rebooting.
-            let facts = eventually(SETTLING, || machines.facts(host, &["running_members"]))?;
+            let facts = eventually(SETTLE_SECONDS, || {
+                machines.facts(host, &["running_members"])
+            })?;
             after.insert(host, facts);
         }
-        let problems = surprises(&stages, is_killed, &members(before), &members(&after));
-        none("the replay was wrong", problems)?;
+        let problems = prediction_mismatches(
+            &stages,
+            is_killed,
+            &running_members(before),
+            &running_members(&after),
+        );
+        ensure_none("the replay was wrong", problems)?;
         if !is_killed && !self.site.description.is_light {
             eventually(60.0, || self.has_predicted_roles(last))?;
         }
@@ -68,11 +75,11 @@ impl Scenario<'_> {
             [(Disturbance::Killed | Disturbance::OtherClone, _), ..]
         );
         let has_typed_effects = matches!(
-            verb(&outcome.line),
+            subcommand_of(&outcome.command_line),
             Some("rollout" | "restart" | "reboot" | "switchover" | "rotate")
         );
-        let is_undisturbed = match outcome.code {
-            Some(code) => code == 0 && (!self.fault.has_struck || self.is_only_blocked()),
+        let is_undisturbed = match outcome.exit_code {
+            Some(code) => code == 0 && (!self.fault.was_injected || self.is_only_blocked()),
             None => is_only_killed && !self.fault.is_persistent(),
         };
         has_typed_effects
@@ -92,7 +99,7 @@ impl Scenario<'_> {
         let Some(voters) = last.voters.get("etcd") else {
             return Ok(());
         };
-        let voters = voters.iter().map(|voter| self.locate(voter));
+        let voters = voters.iter().map(|voter| self.locate_instance(voter));
         let voters = voters.collect::<Result<Vec<_>>>()?;
         let (member, host) = voters[0];
         let found = self.site.machines.exec(host, &["etcd_voters", member])?;
@@ -103,7 +110,7 @@ impl Scenario<'_> {
         Ok(())
     }
 
-    fn locate<'m>(&self, instance: &'m str) -> Result<(&'m str, Host)> {
+    fn locate_instance<'m>(&self, instance: &'m str) -> Result<(&'m str, Host)> {
         let mut hosts = self.site.machines.running.iter();
         hosts
             .find_map(|&host| Some((instance.strip_suffix(&format!(" on {host}"))?, host)))
@@ -112,7 +119,7 @@ impl Scenario<'_> {
 }
 
 /// The running members, each with a value that changes when it restarts.
-fn members(snapshot: &Snapshot) -> Facts {
+fn running_members(snapshot: &Snapshot) -> Facts {
     let mut members = Facts::new();
     for (host, facts) in snapshot {
         for (key, start) in facts {
@@ -124,7 +131,12 @@ fn members(snapshot: &Snapshot) -> Facts {
     members
 }
 
-fn surprises(stages: &[Prediction], is_killed: bool, before: &Facts, after: &Facts) -> Vec<String> {
+fn prediction_mismatches(
+    stages: &[Prediction],
+    is_killed: bool,
+    before: &Facts,
+    after: &Facts,
+) -> Vec<String> {
     let mut running = BTreeMap::<&String, &bool>::new();
     for stage in stages {
         running.extend(stage.running.iter());
@@ -161,7 +173,8 @@ mod tests {
         };
         let stages = [serde_json::from_str(line).unwrap()];
         let found = |is_killed, after| {
-            surprises(&stages, is_killed, &facts("a1 b1 c1 d1"), &facts(after)).join(", ")
+            prediction_mismatches(&stages, is_killed, &facts("a1 b1 c1 d1"), &facts(after))
+                .join(", ")
         };
         assert_eq!(found(false, "a2 b1 c1"), "");
         assert_eq!(

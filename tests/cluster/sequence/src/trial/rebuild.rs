@@ -7,7 +7,7 @@ use anyhow::Result;
 
 use crate::machines::{Facts, differences, output};
 use crate::site::{Site, eventually};
-use crate::trial::none;
+use crate::trial::ensure_none;
 
 pub(crate) fn run(site: &mut Site) -> Result<()> {
     let aged = facts(site)?;
@@ -19,22 +19,22 @@ pub(crate) fn run(site: &mut Site) -> Result<()> {
     let (repository, copy) = (site.description.hosts[2], machines.path("backups.tar"));
     output(
         machines
-            .on(repository, &["save_backups"])
+            .host_command(repository, &["save_backups"])
             .stdout(File::create(&copy)?),
     )?;
     machines.install(&site.description.hosts)?;
     output(
         machines
-            .on(repository, &["load_backups"])
+            .host_command(repository, &["load_backups"])
             .stdin(File::open(&copy)?),
     )?;
-    site.change_clone()?;
+    site.switch_clone()?;
     site.run_ok("cargo xtask restore shop --site --confirm shop")?;
 
     eventually(60.0, || {
         let new = facts(site)?;
         let keys = differences(&aged, &new).into_iter();
-        none(
+        ensure_none(
             "the aged cluster differs from a new one",
             keys.map(|key| format!("{key}: {:?} and {:?}", aged.get(key), new.get(key))),
         )

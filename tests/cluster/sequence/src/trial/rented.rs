@@ -7,12 +7,12 @@ use crate::site::STATUS;
 use crate::step::Operation;
 
 impl Scenario<'_> {
-    pub(super) fn is_reached_from_outside(&self) -> Result<()> {
+    pub(super) fn check_external_access(&self) -> Result<()> {
         let site = &self.site;
         if !site.machines.is_rented {
             return Ok(());
         }
-        let status = site.read(STATUS)?.text;
+        let status = site.run_read_only(STATUS)?.text;
         let answers = status
             .lines()
             .find(|line| line.contains(" answers 200 at "))
@@ -24,12 +24,12 @@ impl Scenario<'_> {
                 "`status` says:\n{status}"
             );
             let curl = |to: &str| {
-                site.read(&format!("curl -sS -m 30 --noproxy '*' --cacert ../tls.crt --connect-to '::{to}:' https://shop.example.com/client"))
+                site.run_read_only(&format!("curl -sS -m 30 --noproxy '*' --cacert ../tls.crt --connect-to '::{to}:' https://shop.example.com/client"))
             };
-            let seen = curl(&format!("[{ipv6}]"))?.text;
+            let response = curl(&format!("[{ipv6}]"))?.text;
             ensure!(
-                seen == "2001:db8::1",
-                "over IPv6, the application sees {seen}"
+                response == "2001:db8::1",
+                "over IPv6, the application sees {response}"
             );
             ensure!(
                 !curl(&host.address())?.succeeded(),
@@ -40,8 +40,8 @@ impl Scenario<'_> {
     }
 
     /// The container of a release that was rolled back is gone, and its log is not.
-    pub(super) fn logs_are_kept(&self) -> Result<()> {
-        if self.step.operation != Operation::BadRelease || self.fault.has_struck {
+    pub(super) fn check_logs_retained(&self) -> Result<()> {
+        if self.step.operation != Operation::BadRelease || self.fault.was_injected {
             return Ok(());
         }
         let log = self.site.run_ok("cargo xtask logs shop web --since 1h")?;

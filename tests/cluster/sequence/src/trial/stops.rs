@@ -2,10 +2,10 @@
 
 use anyhow::{Context as _, Result, ensure};
 
-use super::{SETTLING, Scenario};
+use super::{SETTLE_SECONDS, Scenario};
 use crate::light;
 use crate::machines::Host;
-use crate::output::confirmed;
+use crate::output::with_confirmation;
 use crate::requests::{Kind, now};
 use crate::site::{STATUS, eventually};
 
@@ -15,9 +15,9 @@ const FIRST_AOF_MICROSECONDS: u64 = 10_000_000;
 impl Scenario<'_> {
     /// The stopped members may have writes that the survivor lacks, so no recovery may discard them.
     pub(super) fn stop_majority(&mut self) -> Result<()> {
-        self.recoveries_refuse("")?;
+        self.check_recoveries_refuse("")?;
         let began = now();
-        self.fault.has_struck = true;
+        self.fault.was_injected = true;
         let hosts = &self.site.description.hosts[..2];
         let mut members = light::redis_members(self.site)?;
         members.retain(|(_, host)| hosts.contains(host));
@@ -25,15 +25,15 @@ impl Scenario<'_> {
             members.extend(["nats", "consul"].map(|store| (format!("{store}-{number}"), host)));
         }
         // A master that is asked to stop would first hand its shard to the survivor.
-        self.on_members("kill_member", &members)?;
-        let refused = eventually(SETTLING, || {
-            self.recoveries_refuse("no stopped member has data")
+        self.run_on_members("kill_member", &members)?;
+        let refused = eventually(SETTLE_SECONDS, || {
+            self.check_recoveries_refuse("no stopped member has data")
         });
-        self.on_members("start_member", &members)?;
+        self.run_on_members("start_member", &members)?;
         refused?;
         self.wait_for_clean_status()?;
-        self.announced.push((&Kind::ALL, began..now()));
-        self.shocks.push(began);
+        self.announced_failures.push((&Kind::ALL, began..now()));
+        self.disruption_times.push(began);
         Ok(())
     }
 
@@ -63,16 +63,17 @@ impl Scenario<'_> {
             report.starts_with("0\n") && report.contains("Writing initial AOF"),
             "{member} has not ended by itself after its first AOF:\n{report}"
         );
-        self.fault.has_struck = true;
+        self.fault.was_injected = true;
         self.wait_for_clean_status()
     }
 
     /// Each store's recovery from the third host has to refuse, for a reason that begins with this text.
-    fn recoveries_refuse(&self, reason: &str) -> Result<()> {
+    fn check_recoveries_refuse(&self, reason: &str) -> Result<()> {
         let refusal = format!("this procedure is only for the case that {reason}");
         for store in ["redis", "nats", "consul"] {
-            let line = confirmed(&format!("cargo xtask run shop quorum-recovery {store}-3"));
-            let outcome = self.site.read(&line)?;
+            let line =
+                with_confirmation(&format!("cargo xtask run shop quorum-recovery {store}-3"));
+            let outcome = self.site.run_read_only(&line)?;
             println!("$ {line}\n{}", outcome.text);
             ensure!(
                 outcome.is_refusal() && outcome.text.contains(&refusal),
@@ -82,7 +83,7 @@ impl Scenario<'_> {
         Ok(())
     }
 
-    fn on_members(&self, function: &str, members: &[(String, Host)]) -> Result<()> {
+    fn run_on_members(&self, function: &str, members: &[(String, Host)]) -> Result<()> {
         for (member, host) in members {
             println!("!! {function} {member}");
             self.site.machines.exec(*host, &[function, member])?;
@@ -91,7 +92,7 @@ impl Scenario<'_> {
     }
 
     fn wait_for_clean_status(&self) -> Result<()> {
-        let status = eventually(2.0 * SETTLING, || self.site.run_ok(STATUS));
+        let status = eventually(2.0 * SETTLE_SECONDS, || self.site.run_ok(STATUS));
         status
             .map(drop)
             .context("the cluster does not heal by itself")

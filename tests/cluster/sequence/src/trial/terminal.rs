@@ -12,8 +12,8 @@ use fs_err as fs;
 use super::Scenario;
 use crate::machines::output;
 use crate::output::{Outcome, Stage, is_preparation};
-use crate::requests::{Kind, announced, now};
-use crate::step::{Disturbance, Moment, Operation};
+use crate::requests::{Kind, announced_failures, now};
+use crate::step::{Disturbance, Operation, Trigger};
 
 /// After so many seconds in one stage the operator presses Ctrl-C: if the cause is plain to see, and if not.
 const FAULT_TIMEOUT: f64 = 90.0;
@@ -21,33 +21,34 @@ const TIMEOUT: f64 = 420.0;
 /// The same for a check that waits for a host which has just died.
 const DEAD_HOST_TIMEOUT: f64 = 45.0;
 /// The seconds in which the virtual IP has moved, from the beginning of the stage that gives it up.
-const VIRTUAL_IP_MOVE: f64 = 5.0;
+const VIRTUAL_IP_MOVE_SECONDS: f64 = 5.0;
 
 impl Scenario<'_> {
     /// Types a line once, or as often as a disturbance `at each` stops it.
-    pub(super) fn type_until_undisturbed(&mut self, line: &str) -> Result<Outcome> {
+    pub(super) fn run_until_undisturbed(&mut self, line: &str) -> Result<Outcome> {
         let (repeats, drops) = (
-            self.strikes_at(&Moment::Each),
+            self.is_next_trigger(&Trigger::EachStage),
             self.site.machines.path("drops"),
         );
         if repeats && self.is_disturbed_by(&Disturbance::LostAnswer) {
-            self.strike(None)?;
+            self.inject_disturbance(None)?;
         }
         loop {
-            let outcome = self.type_line(line)?;
+            let outcome = self.run_command(line)?;
             let has_lost_answer = fs::remove_file(drops.join("lost")).is_ok();
             fs::remove_file(drops.join("current")).ok();
-            if !repeats || outcome.succeeded() || (outcome.code.is_some() && !has_lost_answer) {
-                if repeats && self.fault.has_struck {
-                    self.fault.pass();
+            if !repeats || outcome.succeeded() || (outcome.exit_code.is_some() && !has_lost_answer)
+            {
+                if repeats && self.fault.was_injected {
+                    self.fault.advance();
                 }
                 return Ok(outcome);
             }
         }
     }
 
-    pub(super) fn type_line(&mut self, line: &str) -> Result<Outcome> {
-        let before = self.snapshot()?;
+    pub(super) fn run_command(&mut self, line: &str) -> Result<Outcome> {
+        let before = self.take_snapshot()?;
         println!("$ {line}");
         self.fault.has_hit_command = false;
         // What a killed command leaves running would keep a pipe open.
@@ -56,36 +57,42 @@ impl Scenario<'_> {
         let mut command = self.site.shell(line);
         self.enable_predictions(&mut command)?;
         let mut child = command.stdout(File::create(&path)?).spawn()?;
-        let text = self.watch(&mut child, BufReader::new(File::open(&path)?))?;
+        let text = self.watch_command(&mut child, BufReader::new(File::open(&path)?))?;
         let outcome = Outcome {
-            line: line.to_owned(),
+            command_line: line.to_owned(),
             text,
-            code: child.wait()?.code(),
+            exit_code: child.wait()?.code(),
         };
         // Removing a lock ends no outage.
         if outcome.succeeded() && !line.ends_with("--unlock") {
-            for (_, time) in &mut self.announced {
+            for (_, time) in &mut self.announced_failures {
                 time.end = time.end.min(now());
             }
         } else if outcome.is_refusal() {
-            let result = self.changed_nothing(&before);
-            self.note("refusal", result);
+            let result = self.check_nothing_changed(&before);
+            self.record_check("refusal", result);
         }
-        self.note("prediction", self.is_as_predicted(&outcome, &before));
+        self.record_check("prediction", self.check_predictions(&outcome, &before));
         // A rotation changes the sealed secrets.
         self.site.commit()?;
         self.commands.push(outcome.clone());
-        if outcome.code.is_none() {
-            let result = self.interruption_is_known(&outcome);
-            self.note("interruption", result);
+        if outcome.exit_code.is_none() {
+            let result = self.check_interruption_reported(&outcome);
+            self.record_check("interruption", result);
         }
-        let is_misused = outcome.code.is_some_and(|code| (2..128).contains(&code));
-        ensure!(!is_misused, "`{line}` exits with {:?}", outcome.code);
+        let is_misused = outcome
+            .exit_code
+            .is_some_and(|code| (2..128).contains(&code));
+        ensure!(!is_misused, "`{line}` exits with {:?}", outcome.exit_code);
         Ok(outcome)
     }
 
     /// Returns all that the command has printed.
-    fn watch(&mut self, child: &mut Child, mut terminal: BufReader<File>) -> Result<String> {
+    fn watch_command(
+        &mut self,
+        child: &mut Child,
+        mut terminal: BufReader<File>,
+    ) -> Result<String> {
         let (mut text, mut line) = (String::new(), String::new());
         let (mut last_progress, mut has_begun) = (now(), false);
         loop {
@@ -99,7 +106,8 @@ impl Scenario<'_> {
                     self.stages.push((now(), stage.title.to_owned()));
                     let is_noticed = stage.number > 0 && !is_preparation(stage.title);
                     if is_noticed && !std::mem::replace(&mut has_begun, true) {
-                        self.announced.push((announced(&text), now()..f64::MAX));
+                        self.announced_failures
+                            .push((announced_failures(&text), now()..f64::MAX));
                     }
                     let stops_only_edge = stage.title.starts_with("stop edge-1 on")
                         && text.contains("is the only member of edge");
@@ -107,15 +115,16 @@ impl Scenario<'_> {
                         && stage.title.starts_with("pg-1, pg-exporter-1 on")
                         && text.contains("is the only member of pg");
                     if stops_only_edge || restarts_only_pg {
-                        self.announced.push((&Kind::ALL, now() - 1.0..f64::MAX));
+                        self.announced_failures
+                            .push((&Kind::ALL, now() - 1.0..f64::MAX));
                     }
                     if self.moves_virtual_ip(&text, &stage) {
-                        self.announced
-                            .push((&Kind::ALL, now()..now() + VIRTUAL_IP_MOVE));
+                        self.announced_failures
+                            .push((&Kind::ALL, now()..now() + VIRTUAL_IP_MOVE_SECONDS));
                     }
                     if !has_ended && self.is_due(&stage) {
                         self.fault.stage = stage.number;
-                        self.strike(Some(child))?;
+                        self.inject_disturbance(Some(child))?;
                     }
                 }
                 text += &std::mem::take(&mut line);
@@ -153,14 +162,14 @@ impl Scenario<'_> {
     }
 
     fn is_due(&self, stage: &Stage<'_>) -> bool {
-        match self.fault.next_moment() {
-            Some(Moment::Each) => {
+        match self.fault.next_trigger() {
+            Some(Trigger::EachStage) => {
                 self.is_disturbed_by(&Disturbance::Killed) && stage.number > self.fault.stage
             }
             _ if self.fault.ends_command() => false,
-            Some(Moment::Percent(share)) => stage.number * 100 >= share * stage.of,
-            Some(Moment::Title(text)) => stage.title.contains(text),
-            Some(Moment::Start | Moment::End) | None => false,
+            Some(Trigger::Percent(share)) => stage.number * 100 >= share * stage.total,
+            Some(Trigger::Title(text)) => stage.title.contains(text),
+            Some(Trigger::Start | Trigger::End) | None => false,
         }
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
 
-use super::{SETTLING, Scenario, effects};
+use super::{SETTLE_SECONDS, Scenario, effects};
 use crate::machines::Host;
 use crate::requests::now;
 use crate::site::{STATUS, eventually};
@@ -14,7 +14,7 @@ use crate::site::{STATUS, eventually};
 type Member = (String, Host);
 
 /// The time for an election without the short-lived primary. If it alone may have the last commit, the others rightly wait for it.
-const ELECTION: Duration = Duration::from_secs(12);
+const ELECTION_TIME: Duration = Duration::from_secs(12);
 
 #[derive(Clone, Copy, PartialEq)]
 enum Round {
@@ -27,8 +27,8 @@ enum Round {
 }
 
 impl Scenario<'_> {
-    pub(super) fn restart_hastily(&mut self, rounds: u32) -> Result<()> {
-        self.fault.has_struck = true;
+    pub(super) fn restart_rapidly(&mut self, rounds: u32) -> Result<()> {
+        self.fault.was_injected = true;
         let (began, mut taken, mut has_skipped) = (now(), BTreeSet::new(), false);
         for number in 1..=rounds {
             let short = match number % 4 {
@@ -51,34 +51,34 @@ impl Scenario<'_> {
                 "a timeline was taken twice"
             );
         }
-        self.booting.push(began..now());
+        self.boot_windows.push(began..now());
         ensure!(
             has_skipped,
             "no member that had missed a timeline was promoted"
         );
-        eventually(SETTLING, || self.site.run_ok(STATUS)).map(drop)
+        eventually(SETTLE_SECONDS, || self.site.run_ok(STATUS)).map(drop)
     }
 
     pub(super) fn take_timeline_twice(&mut self) -> Result<()> {
         const ATTEMPTS: usize = 4;
-        self.fault.has_struck = true;
+        self.fault.was_injected = true;
         let began = now();
         for _ in 0..ATTEMPTS {
             let short = self.restart_all(Round::Forgotten)?;
-            if eventually(SETTLING, || effects::timeline(self.site))? != short {
+            if eventually(SETTLE_SECONDS, || effects::timeline(self.site))? != short {
                 self.wait_until_healed()?;
                 continue;
             }
-            eventually(SETTLING, || {
-                let status = self.site.read(STATUS)?.text;
+            eventually(SETTLE_SECONDS, || {
+                let status = self.site.run_read_only(STATUS)?.text;
                 ensure!(
                     status.contains("cannot archive WAL"),
                     "`status` says:\n{status}"
                 );
                 Ok(())
             })?;
-            self.get_out(None)?;
-            self.booting.push(began..now());
+            self.recover_by_advice(None)?;
+            self.boot_windows.push(began..now());
             return Ok(());
         }
         bail!("no timeline was taken twice in {ATTEMPTS} attempts")
@@ -86,9 +86,10 @@ impl Scenario<'_> {
 
     /// Returns the timeline.
     fn wait_until_healed(&self) -> Result<u32> {
-        eventually(SETTLING, || self.member_lists()).context("the replicas do not heal")?;
+        eventually(SETTLE_SECONDS, || self.check_member_lists())
+            .context("the replicas do not heal")?;
         let healed = now();
-        eventually(SETTLING, || self.clients.served_since(healed))?;
+        eventually(SETTLE_SECONDS, || self.clients.check_served_since(healed))?;
         effects::timeline(self.site)
     }
 
@@ -105,17 +106,17 @@ impl Scenario<'_> {
             machines.exec(other.1, &["block_replication", &one.1.address()])?;
         }
         let (second, timeline) = self.stop_all(&first, [one, other])?;
-        self.on_each("allow_replication", &[one, other])?;
+        self.run_on_each("allow_replication", &[one, other])?;
         if round == Round::Forgotten {
-            self.on_each(
+            self.run_on_each(
                 "forget_timeline",
                 &[&self.site.description.members("etcd")[0]],
             )?;
         }
         let third = if second == one { other } else { one };
-        self.on_each("start_member", &[&first, third])?;
-        sleep(ELECTION);
-        self.on_each("start_member", &[second])?;
+        self.run_on_each("start_member", &[&first, third])?;
+        sleep(ELECTION_TIME);
+        self.run_on_each("start_member", &[second])?;
         Ok(timeline)
     }
 
@@ -124,26 +125,26 @@ impl Scenario<'_> {
     fn restart_unrecorded(&self) -> Result<u32> {
         let first = self.site.primary()?;
         let etcd = &self.site.description.members("etcd")[0];
-        self.on_each("save_records", &[etcd])?;
-        self.on_each("stop_member", &[&first])?;
-        eventually(SETTLING, || {
+        self.run_on_each("save_records", &[etcd])?;
+        self.run_on_each("stop_member", &[&first])?;
+        eventually(SETTLE_SECONDS, || {
             let state = "SELECT sync_state FROM pg_stat_replication";
             ensure!(self.site.sql(state)? == "quorum", "no standby confirms");
             Ok(())
         })?;
         let promoted = now();
-        eventually(SETTLING, || self.clients.served_since(promoted))?;
+        eventually(SETTLE_SECONDS, || self.clients.check_served_since(promoted))?;
         let (second, timeline) = (self.site.primary()?, effects::timeline(self.site)?);
         let mut others = self.site.description.members("pg");
         others.retain(|member| *member != first && *member != second);
         let third = others.first().context("this needs three members")?;
-        self.on_each("kill_member", &[&second, third])?;
-        self.on_each("restore_records", &[etcd])?;
-        self.on_each("start_member", &[&first])?;
-        eventually(SETTLING, || self.on_each("holds_lock", &[&first]))?;
-        self.on_each("start_member", &[third])?;
-        sleep(ELECTION);
-        self.on_each("start_member", &[&second])?;
+        self.run_on_each("kill_member", &[&second, third])?;
+        self.run_on_each("restore_records", &[etcd])?;
+        self.run_on_each("start_member", &[&first])?;
+        eventually(SETTLE_SECONDS, || self.run_on_each("holds_lock", &[&first]))?;
+        self.run_on_each("start_member", &[third])?;
+        sleep(ELECTION_TIME);
+        self.run_on_each("start_member", &[&second])?;
         Ok(timeline)
     }
 
@@ -166,14 +167,14 @@ impl Scenario<'_> {
                     Ok(Some((own, u32::from_str_radix(&digits, 16)?)))
                 })
             });
-            self.on_each("stop_member", &[primary])?;
+            self.run_on_each("stop_member", &[primary])?;
             let [one, other] = watches.map(|watch| watch.join().expect("no watch panics"));
             one?.or(other?).context("no standby was promoted")
         })
     }
 
     /// Calls a function of `host.sh` for all these members at once.
-    fn on_each(&self, function: &str, members: &[&Member]) -> Result<()> {
+    fn run_on_each(&self, function: &str, members: &[&Member]) -> Result<()> {
         let machines = &self.site.machines;
         thread::scope(|scope| {
             let calls = members

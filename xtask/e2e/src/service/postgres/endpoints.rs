@@ -6,13 +6,13 @@
 use tokio_postgres::Config;
 use tokio_postgres::config::{Host, SslMode};
 
-use super::{CONNECT, Postgres};
+use super::{CONNECT_TIMEOUT, Postgres};
 use crate::contract::{self, AddressedMember, LocalAddress};
 
 impl Postgres {
     /// How applications reach the primary: each member that they connect to, with the connection settings.
     pub(super) fn connections(&self) -> Vec<(&AddressedMember, Config)> {
-        let pooled = self.pooled();
+        let pooled = self.pool_configs();
         if !pooled.is_empty() {
             return pooled;
         }
@@ -22,22 +22,23 @@ impl Postgres {
     }
 
     /// Every member of the pool, with the settings from an application's connection string.
-    pub(super) fn pooled(&self) -> Vec<(&AddressedMember, Config)> {
-        let Some((given, _)) = self.to_pool() else {
+    pub(super) fn pool_configs(&self) -> Vec<(&AddressedMember, Config)> {
+        let Some((dsn_config, _)) = self.pool_dsn() else {
             return Vec::new();
         };
         let pool = self.pool.iter();
-        let connections = pool.map(|member| (member, toward(&given, member.address)));
+        let connections =
+            pool.map(|member| (member, with_local_address(&dsn_config, member.address)));
         connections.collect()
     }
 
     /// An application's connection string that leads to the pool, with its member. If only the applications of other databases use
     /// the pool, it is one of theirs with the test's database and role.
-    pub(super) fn to_pool(&self) -> Option<(Config, &AddressedMember)> {
-        if let Some((given, member)) = self.dsn_for(&self.pool) {
-            return Some((given.clone(), member));
+    pub(super) fn pool_dsn(&self) -> Option<(Config, &AddressedMember)> {
+        if let Some((dsn_config, member)) = self.dsn_for(&self.pool) {
+            return Some((dsn_config.clone(), member));
         }
-        let (other, member) = first_to(&self.others, &self.pool)?;
+        let (other, member) = first_dsn_to(&self.other_dsns, &self.pool)?;
         let mut config = other.clone();
         config
             .user(&self.entry.role)
@@ -51,7 +52,7 @@ impl Postgres {
         &'a self,
         members: &'a [AddressedMember],
     ) -> Option<(&'a Config, &'a AddressedMember)> {
-        first_to(&self.dsns, members)
+        first_dsn_to(&self.dsns, members)
     }
 
     /// The settings for the application's role, without a connection string.
@@ -61,30 +62,32 @@ impl Postgres {
             .user(&self.entry.role)
             .password(&self.password)
             .dbname(&self.entry.database)
-            .ssl_mode(mode(&self.entry));
+            .ssl_mode(tls_mode(&self.entry));
         match &self.entry.server_name {
             Some(name) => {
-                let mut config = toward_host(&config, name, address);
+                let mut config = with_host(&config, name, address);
                 config.hostaddr(address.socket().ip());
                 config
             }
-            None => toward(&config, address),
+            None => with_local_address(&config, address),
         }
     }
 }
 
-fn first_to<'a>(
+fn first_dsn_to<'a>(
     all: &'a [Config],
     members: &'a [AddressedMember],
 ) -> Option<(&'a Config, &'a AddressedMember)> {
-    all.iter().find_map(|given| {
-        let member = members.iter().find(|member| connects_to(given, member));
-        Some((given, member?))
+    all.iter().find_map(|dsn_config| {
+        let member = members
+            .iter()
+            .find(|member| connects_to(dsn_config, member));
+        Some((dsn_config, member?))
     })
 }
 
 /// Whether clients of an entry speak TLS. This client verifies names in every mode.
-pub(super) fn mode(entry: &contract::Postgres) -> SslMode {
+pub(super) fn tls_mode(entry: &contract::Postgres) -> SslMode {
     match entry.tls {
         true => SslMode::Require,
         false => SslMode::Disable,
@@ -92,7 +95,7 @@ pub(super) fn mode(entry: &contract::Postgres) -> SslMode {
 }
 
 /// The name of a member in messages.
-pub(super) fn named(member: &AddressedMember) -> String {
+pub(super) fn member_label(member: &AddressedMember) -> String {
     format!("{} at {}", member.service, member.address)
 }
 
@@ -109,17 +112,17 @@ pub(super) fn connects_to(config: &Config, member: &AddressedMember) -> bool {
 }
 
 /// The settings of a connection string, with the address at which this machine reaches the member.
-pub(super) fn toward(config: &Config, address: LocalAddress) -> Config {
-    toward_host(config, &address.socket().ip().to_string(), address)
+pub(super) fn with_local_address(config: &Config, address: LocalAddress) -> Config {
+    with_host(config, &address.socket().ip().to_string(), address)
 }
 
-fn toward_host(base_config: &Config, host: &str, address: LocalAddress) -> Config {
+fn with_host(base_config: &Config, host: &str, address: LocalAddress) -> Config {
     let mut config = Config::new();
     config
         .host(host)
         .port(address.socket().port())
         .ssl_mode(base_config.get_ssl_mode())
-        .connect_timeout(CONNECT)
+        .connect_timeout(CONNECT_TIMEOUT)
         .application_name("lurus-e2e");
     base_config.get_user().map(|user| config.user(user));
     let password = base_config.get_password();
@@ -138,7 +141,7 @@ mod tests {
     fn a_connection_string_is_led_to_whom_it_names() {
         let member = |text: &str| serde_json::from_str::<AddressedMember>(text).unwrap();
         let pool = member(r#"{"service": "pool-1", "address": "10.0.1.5:16432"}"#);
-        let given = |host: &str| -> Config {
+        let dsn_config = |host: &str| -> Config {
             let dsn = format!("postgresql://app:hunter2@{host}/orders?sslmode=disable");
             dsn.parse().unwrap()
         };
@@ -148,9 +151,9 @@ mod tests {
             ("10.0.1.5:5000", false),
             ("haproxy-1:6432", false),
         ] {
-            assert_eq!(connects_to(&given(host), &pool), leads, "{host}");
+            assert_eq!(connects_to(&dsn_config(host), &pool), leads, "{host}");
         }
-        let led = toward(&given("pool-1:6432"), pool.address);
+        let led = with_local_address(&dsn_config("pool-1:6432"), pool.address);
         assert_eq!(led.get_hosts(), [Host::Tcp("10.0.1.5".to_owned())]);
         assert_eq!(led.get_ports(), [16432]);
         assert_eq!(led.get_password(), Some(b"hunter2".as_slice()));

@@ -6,7 +6,7 @@
 use anyhow::{Result, ensure};
 use tokio_postgres::Config;
 
-use super::{TABLE, bounded, connect, in_recovery, show};
+use super::{CREATE_TABLE, connect, is_in_recovery, query_text, with_timeout};
 use crate::tls::ClusterCa;
 
 /// The lock that keeps migrations from running at the same time.
@@ -23,34 +23,34 @@ const TIMEOUT: &str = "19s";
 pub(super) async fn migrate(config: &Config, trust: &ClusterCa) -> Result<()> {
     let client = connect(config, trust).await?;
     ensure!(
-        !in_recovery(&client).await?,
+        !is_in_recovery(&client).await?,
         "a replica answers where the primary is expected"
     );
     let session = "SELECT pg_backend_pid()::text";
-    let begun = show(&client, session).await?;
-    bounded(client.batch_execute(LOCK)).await?;
+    let begun = query_text(&client, session).await?;
+    with_timeout(client.batch_execute(LOCK)).await?;
     let set = format!("SET statement_timeout = '{TIMEOUT}'");
-    bounded(client.batch_execute(&set)).await?;
-    bounded(client.batch_execute("PREPARE made AS SELECT 'made'::text")).await?;
+    with_timeout(client.batch_execute(&set)).await?;
+    with_timeout(client.batch_execute("PREPARE made AS SELECT 'made'::text")).await?;
     let other = connect(config, trust).await?;
-    bounded(other.batch_execute("SELECT 1")).await?;
-    let other_value = show(&other, session).await?;
+    with_timeout(other.batch_execute("SELECT 1")).await?;
+    let other_value = query_text(&other, session).await?;
     ensure!(
         other_value != begun,
         "two clients got the same session on the server, so they share its locks and settings"
     );
-    bounded(client.batch_execute(TABLE)).await?;
-    let still = show(&client, "SHOW statement_timeout").await?;
+    with_timeout(client.batch_execute(CREATE_TABLE)).await?;
+    let still = query_text(&client, "SHOW statement_timeout").await?;
     ensure!(
         still == TIMEOUT,
         "statement_timeout is {still} after it was set to {TIMEOUT}"
     );
-    bounded(client.batch_execute("EXECUTE made")).await?;
-    let held: bool = bounded(client.query_typed_one(UNLOCK, &[]))
+    with_timeout(client.batch_execute("EXECUTE made")).await?;
+    let was_locked: bool = with_timeout(client.query_typed_one(UNLOCK, &[]))
         .await?
         .try_get(0)?;
-    ensure!(held, "the advisory lock was not held until the end");
-    let ended = show(&client, session).await?;
+    ensure!(was_locked, "the advisory lock was not held until the end");
+    let ended = query_text(&client, session).await?;
     ensure!(
         ended == begun,
         "the session began as process {begun} of the server and ended as {ended}"

@@ -10,12 +10,12 @@ use anyhow::{Context, Result, bail, ensure};
 pub(super) struct Node {
     pub(super) id: String,
     /// The ID of its master, if it is a replica.
-    pub(super) follows: Option<String>,
+    pub(super) master_id: Option<String>,
     pub(super) address: SocketAddr,
-    pub(super) master: bool,
+    pub(super) is_master: bool,
     /// Flags that mean trouble, such as `fail?` or `handshake`.
-    pub(super) trouble: Vec<String>,
-    pub(super) linked: bool,
+    pub(super) failure_flags: Vec<String>,
+    pub(super) is_connected: bool,
     /// First and last slot of each range.
     pub(super) slots: Vec<(u16, u16)>,
 }
@@ -41,10 +41,10 @@ pub(super) fn check_healthy(
     let known = nodes.len();
     ensure!(known == members, "{known} of {members} nodes are known");
     for node in &nodes {
-        let (address, trouble) = (node.address, node.trouble.join(", "));
-        ensure!(trouble.is_empty(), "{address} is {trouble}");
-        ensure!(node.linked, "no link to {address}");
-        let is_idle = node.master && node.slots.is_empty();
+        let (address, failure_flags) = (node.address, node.failure_flags.join(", "));
+        ensure!(failure_flags.is_empty(), "{address} is {failure_flags}");
+        ensure!(node.is_connected, "no link to {address}");
+        let is_idle = node.is_master && node.slots.is_empty();
         ensure!(!is_idle, "{address} is a master without slots");
     }
     match field(replication, "role") {
@@ -87,26 +87,26 @@ pub(super) fn parse_nodes(text: &str) -> Result<Vec<Node>> {
 /// Reads `<id> <ip:port@bus[,hostname]> <flags> <master> <ping> <pong> <epoch> <link> <slot>…`.
 fn parse_node(line: &str) -> Result<Node> {
     let fields: Vec<&str> = line.split(' ').collect();
-    let [id, address, flags, follows, _, _, _, link, slots @ ..] = fields.as_slice() else {
+    let [id, address, flags, master_id, _, _, _, link, slots @ ..] = fields.as_slice() else {
         bail!("CLUSTER NODES has an unknown line: {line}");
     };
     let (address, _) = address.split_once('@').unwrap_or((address, ""));
     let flags: Vec<&str> = flags.split(',').collect();
-    let trouble = ["fail", "fail?", "handshake", "noaddr"];
-    let trouble = flags.iter().filter(|flag| trouble.contains(flag));
+    let failure_flags = ["fail", "fail?", "handshake", "noaddr"];
+    let failure_flags = flags.iter().filter(|flag| failure_flags.contains(flag));
     let range = |word: &&str| -> Result<(u16, u16)> {
         let (first, last) = word.split_once('-').unwrap_or((word, word));
         Ok((first.parse()?, last.parse()?))
     };
     Ok(Node {
         id: (*id).to_owned(),
-        follows: (*follows != "-").then(|| (*follows).to_owned()),
+        master_id: (*master_id != "-").then(|| (*master_id).to_owned()),
         address: address
             .parse()
             .with_context(|| format!("`{address}` is not a valid address"))?,
-        master: flags.contains(&"master"),
-        trouble: trouble.map(|&flag| flag.to_owned()).collect(),
-        linked: *link == "connected",
+        is_master: flags.contains(&"master"),
+        failure_flags: failure_flags.map(|&flag| flag.to_owned()).collect(),
+        is_connected: *link == "connected",
         // A slot that is moving to another node is in brackets.
         slots: slots
             .iter()
@@ -136,9 +136,9 @@ mod tests {
         let nodes = parse_nodes(NODES).unwrap();
         assert_eq!(nodes[0].slots, [(0, 5460), (7000, 7000)]);
         assert_eq!(nodes[1].address.to_string(), "10.0.1.32:7002");
-        assert_eq!(nodes[1].follows, None);
-        assert_eq!(nodes[2].follows.as_ref(), Some(&nodes[0].id));
-        assert!(nodes[1].master && !nodes[2].master && nodes[2].slots.is_empty());
+        assert_eq!(nodes[1].master_id, None);
+        assert_eq!(nodes[2].master_id.as_ref(), Some(&nodes[0].id));
+        assert!(nodes[1].is_master && !nodes[2].is_master && nodes[2].slots.is_empty());
         assert!(parse_nodes("07c3 :7001@17001 myself,master").is_err());
         let unknown = parse_nodes("a b,c d e f g h connected\n").unwrap_err();
         assert!(unknown.to_string().contains("`b,c`"));

@@ -12,9 +12,9 @@ use crate::migrations::is_in_home_folder;
 use crate::repo::sync::FileDiff;
 
 /// The folder with the files of the host's system.
-const SYSTEM: &str = "system/";
+const SYSTEM_DIR: &str = "system/";
 /// The packet filter.
-const FIREWALL: &str = "system/etc/nftables.conf";
+const FIREWALL_FILE: &str = "system/etc/nftables.conf";
 
 #[derive(Default)]
 pub(super) struct Host<'c> {
@@ -54,19 +54,19 @@ impl<'c> Host<'c> {
     fn redefines(&self, member: &str) -> bool {
         let project = self.project;
         project.is_some_and(|(before, after)| after.recreates(before, member))
-            || self.builds(member)
+            || self.rebuilds_image(member)
     }
 
     /// Whether a member has to restart although Compose sees no change: its label has no digest of the files that it can reload, but
     /// one of them is deleted, or has a changed key that is read only at start.
     pub(super) fn needs_force(&self, member: &str) -> bool {
         let folder = format!("config/{member}/");
-        let mut own = self
+        let mut member_files = self
             .files
             .iter()
             .filter(|(path, _)| path.starts_with(&folder));
         !self.redefines(member)
-            && own.any(|(_, diff)| match &diff.impact {
+            && member_files.any(|(_, diff)| match &diff.impact {
                 Some(impact) => costs(diff, impact).iter().any(|(cost, keys)| {
                     matches!(cost, Cost::Restart | Cost::Recreate) && !keys.is_empty()
                 }),
@@ -75,7 +75,7 @@ impl<'c> Host<'c> {
     }
 
     /// Whether the image of a member is built from another recipe. An engine that has an image with its tag keeps that one.
-    pub(super) fn builds(&self, member: &str) -> bool {
+    pub(super) fn rebuilds_image(&self, member: &str) -> bool {
         let is_built_from = |path: &str| {
             let project = self.project;
             project.is_some_and(|(_, after)| after.builds_from(member, path))
@@ -87,11 +87,12 @@ impl<'c> Host<'c> {
     /// What a running member needs to notice its changed files.
     pub(super) fn costs(&self, member: &str) -> BTreeSet<Cost> {
         let files = self.files.iter();
-        let files = files.filter(|(path, _)| !path.starts_with(SYSTEM) && !is_compose_file(path));
+        let files =
+            files.filter(|(path, _)| !path.starts_with(SYSTEM_DIR) && !is_compose_file(path));
         let impacts = files.filter_map(|(_, diff)| Some((*diff, diff.impact.as_ref()?)));
-        let own = impacts.filter(|(_, impact)| impact.workloads.contains(member));
+        let member_impacts = impacts.filter(|(_, impact)| impact.workloads.contains(member));
         let mut all = BTreeSet::new();
-        for (diff, impact) in own {
+        for (diff, impact) in member_impacts {
             for cost in costs(diff, impact).into_keys() {
                 // An allowed danger takes effect like any other change of its file.
                 all.extend(matches!(cost, Cost::DataDanger(_)).then(|| impact.cost.clone()));
@@ -113,17 +114,17 @@ impl<'c> Host<'c> {
     }
 
     pub(super) fn has_system_files(&self) -> bool {
-        self.files.keys().any(|path| path.starts_with(SYSTEM))
+        self.files.keys().any(|path| path.starts_with(SYSTEM_DIR))
     }
 
     pub(super) fn has_more_than_firewall(&self) -> bool {
         let mut files = self.files.keys();
-        files.any(|path| path.starts_with(SYSTEM) && *path != FIREWALL)
+        files.any(|path| path.starts_with(SYSTEM_DIR) && *path != FIREWALL_FILE)
     }
 
     /// The old and the new packet filter, if it changes.
     pub(super) fn firewalls(&self) -> Option<(&'c str, &'c str)> {
-        let diff = *self.files.get(FIREWALL)?;
+        let diff = *self.files.get(FIREWALL_FILE)?;
         diff.before.as_deref().zip(diff.after.as_deref())
     }
 
@@ -132,13 +133,13 @@ impl<'c> Host<'c> {
         let chains = |filter: &str| filter.matches("\n    chain ").count();
         self.firewalls().is_some_and(|(before, after)| {
             // New rules can be added only to chains that the host has.
-            chains(before) >= chains(after) && firewall::refuses(after, before)
+            chains(before) >= chains(after) && firewall::refuses_more_callers(after, before)
         })
     }
 
     /// Whether the new packet filter lets in callers that the old one shuts out.
     pub(super) fn widens_firewall(&self) -> bool {
         let filters = self.firewalls();
-        filters.is_some_and(|(before, after)| firewall::refuses(before, after))
+        filters.is_some_and(|(before, after)| firewall::refuses_more_callers(before, after))
     }
 }

@@ -9,7 +9,7 @@ use lurus_spec::targets::hosts::Hosts;
 
 use super::orders;
 use crate::changes::compose_files;
-use crate::changes::danger::endangered;
+use crate::changes::danger::dangers_by_cluster;
 use crate::repo::description::Description;
 use crate::repo::sync::{Baseline, Scope};
 
@@ -27,7 +27,7 @@ static ON_HOSTS: LazyLock<BTreeMap<String, Description>> = LazyLock::new(|| {
         let cluster = cluster.without_target("local");
         let description = Description {
             compiled: vec![lurus_spec::compile(&cluster).unwrap()],
-            named: [].into(),
+            all_clusters: [].into(),
             scope: Scope::All,
         };
         (name, description)
@@ -53,8 +53,10 @@ fn order_after(
         (path.clone(), text.into_bytes(), file.executable)
     });
     let removed = TreePath::new(&format!("{place}gone/system/etc/nftables.conf")).unwrap();
-    let before = Baseline::committed(files.chain([(removed, Vec::new(), false)]));
-    let comparison = before.compared(&tree, &description.scope).unwrap();
+    let before = Baseline::from_commit(files.chain([(removed, Vec::new(), false)]));
+    let comparison = before
+        .compare_with_diffs(&tree, &description.scope)
+        .unwrap();
     let compose = compose_files(description, &tree, &comparison);
     orders(description, &compose, &comparison)
 }
@@ -160,7 +162,7 @@ fn a_change_of_encryption_is_left_to_a_rollout() {
         clusters.retain(|described| described.name.value.as_str() == "minimal");
         Description {
             compiled: vec![lurus_spec::compile(&clusters.remove(0).encryption(state)).unwrap()],
-            named: [].into(),
+            all_clusters: [].into(),
             scope: Scope::All,
         }
     };
@@ -177,10 +179,10 @@ fn a_change_of_encryption_is_left_to_a_rollout() {
         )
     });
     let tree = after.tree();
-    let comparison = Baseline::committed(files)
-        .compared(&tree, &after.scope)
+    let comparison = Baseline::from_commit(files)
+        .compare_with_diffs(&tree, &after.scope)
         .unwrap();
-    assert!(endangered(&after, &tree, &comparison, &[]).is_empty());
+    assert!(dangers_by_cluster(&after, &tree, &comparison, &[]).is_empty());
     let order = orders(
         &after,
         &compose_files(&after, &tree, &comparison),

@@ -7,7 +7,7 @@ pub(super) const PROGRAM: Validator = Validator {
     label: "caddy validate",
     programs: &["caddy"],
     install_hint: "caddy",
-    checks: Checks::Services(|service| service.mounted("Caddyfile").map(Subject::File)),
+    checks: Checks::Services(|service| service.mounted_file("Caddyfile").map(Subject::File)),
     check_command: |setting| {
         to_strings(&["caddy", "validate", "--adapter", "caddyfile", "--config"])
             .chain([setting.config.clone()])

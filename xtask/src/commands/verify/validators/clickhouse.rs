@@ -10,20 +10,20 @@ pub(super) const PROGRAM: Validator = Validator {
     label: "clickhouse-server",
     programs: &["clickhouse-server", "sh", "sed"],
     install_hint: "clickhouse-server",
-    checks: Checks::Services(|service| service.mounted("config.xml").map(Subject::File)),
+    checks: Checks::Services(|service| service.mounted_file("config.xml").map(Subject::File)),
     check_command: |setting| {
         let ports = free_ports(5);
-        to_strings(&["sh", "-c", LOAD, "sh", &setting.config])
+        to_strings(&["sh", "-c", LOAD_SCRIPT, "sh", &setting.config])
             .chain(to_strings(&[setting.scratch.as_str()]))
             .chain(ports.iter().map(u16::to_string))
             .collect()
     },
-    until: Some("Ready for connections"),
+    ready_text: Some("Ready for connections"),
     ..DEFAULTS
 };
 
 /// Arguments: the file, a directory and five ports. The digests of the users' passwords are made up.
-const LOAD: &str = r#"
+const LOAD_SCRIPT: &str = r#"
 sed -e 's|<listen_host>.*</listen_host>|<listen_host>127.0.0.1</listen_host>|' \
   -e "s|<http_port>.*<|<http_port>$3<|" \
   -e "s|<tcp_port>.*<|<tcp_port>$4<|" \

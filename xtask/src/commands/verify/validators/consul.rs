@@ -7,10 +7,12 @@ pub(super) const PROGRAM: Validator = Validator {
     label: "consul validate",
     programs: &["consul", "sh"],
     install_hint: "consul",
-    checks: Checks::Services(|service| service.mounted("agent.json").map(Subject::File)),
-    check_command: |setting| to_strings(&["sh", "-c", VALIDATE, "sh", &setting.config]).collect(),
+    checks: Checks::Services(|service| service.mounted_file("agent.json").map(Subject::File)),
+    check_command: |setting| {
+        to_strings(&["sh", "-c", VALIDATE_SCRIPT, "sh", &setting.config]).collect()
+    },
     ..DEFAULTS
 };
 
 /// Argument: the settings file, in the container or on disk.
-const VALIDATE: &str = r#"consul validate "$1" "${1%/agent/agent.json}"/on-*"#;
+const VALIDATE_SCRIPT: &str = r#"consul validate "$1" "${1%/agent/agent.json}"/on-*"#;

@@ -20,8 +20,8 @@ pub(super) const PROGRAM: Validator = Validator {
         let command = setting.case.service.map(|service| &service.command[..]);
         command_args(command.unwrap_or_default(), setting.scratch.as_str())
     },
-    until: Some("now serving peer/client/metrics"),
-    reads,
+    ready_text: Some("now serving peer/client/metrics"),
+    evaluate,
     ..DEFAULTS
 };
 
@@ -69,31 +69,32 @@ fn on_loopback(text: &str, ports: &BTreeMap<&str, u16>) -> String {
 /// Different free ports of the loopback interface. A port is 0 if the machine provides none; the server then chooses one.
 pub(super) fn free_ports(number: usize) -> Vec<u16> {
     // All ports stay in use until the last one is known, so that they differ.
-    let held: Vec<_> = (0..number)
+    let listeners: Vec<_> = (0..number)
         .map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)))
         .collect();
     let port = |listener: std::io::Result<TcpListener>| listener?.local_addr();
-    held.into_iter()
+    listeners
+        .into_iter()
         .map(|listener| port(listener).map_or(0, |address| address.port()))
         .collect()
 }
 
-fn reads(_: &Source, end: &Termination) -> Result<(), String> {
+fn evaluate(_: &Source, end: &Termination) -> Result<(), String> {
     match end {
         Termination::Printed => Ok(()),
         Termination::Exited(status, output) => {
-            let complaints: Vec<_> = output.lines().filter_map(complaint).collect();
-            Err(if complaints.is_empty() {
+            let errors: Vec<_> = output.lines().filter_map(log_error).collect();
+            Err(if errors.is_empty() {
                 format!("exited before it served: {status}")
             } else {
-                complaints.join("\n")
+                errors.join("\n")
             })
         }
     }
 }
 
 /// The error in a line of the log. Lines that are not JSON are messages for people.
-fn complaint(line: &str) -> Option<String> {
+fn log_error(line: &str) -> Option<String> {
     let Ok(Value::Object(entry)) = serde_json::from_str(line) else {
         let line = line.trim_end();
         return (!line.is_empty()).then(|| line.to_owned());
@@ -131,11 +132,11 @@ mod tests {
     fn complaints_are_found_in_the_log() {
         let log = r#"{"level":"warn","msg":"failed to verify flags","error":"unknown auto-compaction-mode \"weekly\""}"#;
         assert_eq!(
-            complaint(log).as_deref(),
+            log_error(log).as_deref(),
             Some("failed to verify flags: unknown auto-compaction-mode \"weekly\"")
         );
-        assert_eq!(complaint(r#"{"level":"info","msg":"starting"}"#), None);
+        assert_eq!(log_error(r#"{"level":"info","msg":"starting"}"#), None);
         let usage = "flag provided but not defined: -heartbeat-intervall";
-        assert_eq!(complaint(usage).as_deref(), Some(usage));
+        assert_eq!(log_error(usage).as_deref(), Some(usage));
     }
 }

@@ -1,6 +1,6 @@
 //! HAProxy checks its file. A warning counts as a failure.
 
-use super::{DEFAULTS, succeeded, to_strings, unless};
+use super::{DEFAULTS, expect_success, fail_on_errors, to_strings};
 use crate::commands::verify::case::{Checks, Subject, Termination, Validator};
 
 pub(super) const PROGRAM: Validator = Validator {
@@ -12,17 +12,17 @@ pub(super) const PROGRAM: Validator = Validator {
         (service.program() == Some("haproxy")).then(|| Subject::File(config.to_owned()))
     }),
     check_command: |setting| to_strings(&["haproxy", "-c", "-f", &setting.config]).collect(),
-    reads: |_, end| reads(end),
+    evaluate: |_, end| evaluate(end),
     ..DEFAULTS
 };
 
-fn reads(end: &Termination) -> Result<(), String> {
-    succeeded(end)?;
+fn evaluate(end: &Termination) -> Result<(), String> {
+    expect_success(end)?;
     let Termination::Exited(_, output) = end else {
         return Ok(());
     };
     let warnings = output.lines().filter(|line| line.contains("[WARNING]"));
-    unless(warnings.filter(|line| !is_about_sandbox(line)))
+    fail_on_errors(warnings.filter(|line| !is_about_sandbox(line)))
 }
 
 /// Whether a line is about the test environment: without a network, HAProxy cannot reach a name server.
@@ -39,7 +39,7 @@ mod tests {
     #[test]
     fn a_warning_is_a_refusal_unless_it_is_of_the_place() {
         let read = |output: &str| {
-            reads(&Termination::Exited(
+            evaluate(&Termination::Exited(
                 ExitStatus::default(),
                 output.to_owned(),
             ))

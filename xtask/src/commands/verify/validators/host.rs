@@ -23,7 +23,7 @@ pub(super) const ADDRESS: Validator = Validator {
     privileges: Privileges::Root,
     checks: Checks::Files(|file| file.file_name() == Some("keepalived.conf")),
     check_command: |setting| to_strings(&["keepalived", "-t", "-f", &setting.config]).collect(),
-    reads: |_, end| check_output(end),
+    evaluate: |_, end| check_output(end),
     ..DEFAULTS
 };
 
@@ -35,38 +35,41 @@ pub(super) const UNIT: Validator = Validator {
         let folder = file.parent();
         folder.is_some_and(|folder| folder.ends_with("etc/systemd/system"))
     }),
-    check_command: |setting| to_strings(&["sh", "-c", VERIFY, "sh", &setting.config]).collect(),
+    check_command: |setting| {
+        to_strings(&["sh", "-c", VERIFY_SCRIPT, "sh", &setting.config]).collect()
+    },
     ..DEFAULTS
 };
 
 /// Argument: the unit. With the option, a setting that systemd would ignore is a failure, but only in this unit, not in those
 /// of this machine. A release that does not know the option cannot judge: the exit code is then 126.
-const VERIFY: &str = r#"systemd-analyze --recursive-errors=no --version > /dev/null || exit 126
+const VERIFY_SCRIPT: &str = r#"systemd-analyze --recursive-errors=no --version > /dev/null || exit 126
 exec systemd-analyze --recursive-errors=no verify "$1""#;
 
 /// The signal with which keepalived 2.2 ends itself after a test, whatever the result.
-const TERM: i32 = 15;
+const SIGTERM: i32 = 15;
 /// The exit code of later releases if an interface is missing.
-const NO_INTERFACE: i32 = 5;
+const NO_INTERFACE_EXIT_CODE: i32 = 5;
 
 /// Accepts the file if all messages are about the test environment. The exit status alone says little.
 fn check_output(end: &Termination) -> Result<(), String> {
     let Termination::Exited(status, output) = end else {
         return Ok(());
     };
-    let complaints: Vec<&str> = output
+    let errors: Vec<&str> = output
         .lines()
         .filter(|line| !line.trim().is_empty() && !is_about_sandbox(line))
         .collect();
-    let tested =
-        status.success() || status.signal() == Some(TERM) || status.code() == Some(NO_INTERFACE);
-    if tested && complaints.is_empty() {
+    let tested = status.success()
+        || status.signal() == Some(SIGTERM)
+        || status.code() == Some(NO_INTERFACE_EXIT_CODE);
+    if tested && errors.is_empty() {
         return Ok(());
     }
-    Err(if complaints.is_empty() {
+    Err(if errors.is_empty() {
         format!("ended without a word: {status}")
     } else {
-        complaints.join("\n")
+        errors.join("\n")
     })
 }
 
@@ -90,14 +93,14 @@ mod tests {
                 output.to_owned(),
             ))
         };
-        let of_the_place = "(k.conf: Line 22) WARNING - interface eth0 for vrrp_instance vip doesn't exist\nNon-existent interface specified in configuration\n";
-        let of_the_file = "(k.conf: Line 24) Unknown keyword 'prioriti'";
-        assert_eq!(read(TERM, ""), Ok(()));
+        let sandbox_error = "(k.conf: Line 22) WARNING - interface eth0 for vrrp_instance vip doesn't exist\nNon-existent interface specified in configuration\n";
+        let file_error = "(k.conf: Line 24) Unknown keyword 'prioriti'";
+        assert_eq!(read(SIGTERM, ""), Ok(()));
         assert_eq!(read(0, "\n"), Ok(()));
-        assert_eq!(read(NO_INTERFACE << 8, of_the_place), Ok(()));
-        for raw in [0, TERM, NO_INTERFACE << 8] {
-            let output = format!("{of_the_place}{of_the_file}\n");
-            assert_eq!(read(raw, &output), Err(of_the_file.to_owned()));
+        assert_eq!(read(NO_INTERFACE_EXIT_CODE << 8, sandbox_error), Ok(()));
+        for raw in [0, SIGTERM, NO_INTERFACE_EXIT_CODE << 8] {
+            let output = format!("{sandbox_error}{file_error}\n");
+            assert_eq!(read(raw, &output), Err(file_error.to_owned()));
         }
         // It crashed.
         assert!(read(11, "").is_err());

@@ -24,14 +24,14 @@ pub(super) const OBJECTS: Validator = Validator {
     }),
     check_command: |setting| {
         let options = ["--strict", "--quiet", "--kubernetes-version"];
-        let minor = minor(&setting.case.file);
+        let minor = pod_security_version(&setting.case.file);
         to_strings(&["kubernetes-validate"])
             .chain(options.map(str::to_owned))
             .chain([minor, setting.config.clone()])
             .collect()
     },
     // It only warns about a kind that it has no schema for.
-    reads: |_, end| expect_no_output(end),
+    evaluate: |_, end| expect_no_output(end),
     ..DEFAULTS
 };
 
@@ -65,14 +65,14 @@ fn kustomization_dir(file: &Utf8Path) -> Option<&Utf8Path> {
 }
 
 /// The release of Kubernetes whose pod security rules apply to a namespace: `1.35`.
-fn minor(file: &Utf8Path) -> String {
+fn pod_security_version(file: &Utf8Path) -> String {
     let namespace = kustomization_dir(file).map(|folder| folder.join("namespace.yaml"));
     let text = namespace.and_then(|file| fs_err::read_to_string(file).ok());
-    let version = text.as_deref().and_then(held_to);
+    let version = text.as_deref().and_then(enforced_version);
     version.unwrap_or("latest").to_owned()
 }
 
-fn held_to(namespace: &str) -> Option<&str> {
+fn enforced_version(namespace: &str) -> Option<&str> {
     let mut lines = namespace.lines();
     let line = lines.find_map(|line| {
         line.trim()
@@ -88,7 +88,7 @@ mod tests {
     #[test]
     fn the_release_is_that_of_the_namespace() {
         let text = "metadata:\n  labels:\n    pod-security.kubernetes.io/enforce-version: v1.35\n";
-        assert_eq!(held_to(text), Some("1.35"));
-        assert_eq!(held_to("metadata: {}\n"), None);
+        assert_eq!(enforced_version(text), Some("1.35"));
+        assert_eq!(enforced_version("metadata: {}\n"), None);
     }
 }

@@ -13,7 +13,7 @@ pub(super) const PROGRAM: Validator = Validator {
         let is_server = service.program() == Some("nats-server");
         let config = is_server.then(named).flatten();
         config
-            .or_else(|| service.mounted("nats.conf"))
+            .or_else(|| service.mounted_file("nats.conf"))
             .map(Subject::File)
     }),
     check_command: |setting| to_strings(&["nats-server", "-t", "-c", &setting.config]).collect(),

@@ -8,8 +8,9 @@ pub(super) const PROGRAM: Validator = Validator {
     label: "nginx -t",
     install_hint: "nginx",
     checks: Checks::Services(|service| {
-        let is_nginx = service.program() == Some("nginx") || service.mounted("nginx.sh").is_some();
-        is_nginx.then(|| service.mounted("nginx.conf").map(Subject::File))?
+        let is_nginx =
+            service.program() == Some("nginx") || service.mounted_file("nginx.sh").is_some();
+        is_nginx.then(|| service.mounted_file("nginx.conf").map(Subject::File))?
     }),
     check_command: |setting| to_strings(&["nginx", "-t", "-c", &setting.config]).collect(),
     ..DEFAULTS

@@ -1,7 +1,7 @@
 //! Patroni validates its file. It also tries to reach every etcd member, which fails here, so its exit code says nothing:
 //! only its other messages count.
 
-use super::{DEFAULTS, to_strings, unless};
+use super::{DEFAULTS, fail_on_errors, to_strings};
 use crate::commands::verify::case::{Checks, Source, Subject, Termination, Validator};
 
 pub(super) const PROGRAM: Validator = Validator {
@@ -17,11 +17,11 @@ pub(super) const PROGRAM: Validator = Validator {
     check_command: |setting| {
         to_strings(&["patroni", "--validate-config", &setting.config]).collect()
     },
-    reads,
+    evaluate,
     ..DEFAULTS
 };
 
-fn reads(source: &Source, end: &Termination) -> Result<(), String> {
+fn evaluate(source: &Source, end: &Termination) -> Result<(), String> {
     let Termination::Exited(status, output) = end else {
         return Ok(());
     };
@@ -30,7 +30,7 @@ fn reads(source: &Source, end: &Termination) -> Result<(), String> {
         return Err(format!("{status}\n{output}"));
     }
     let left = output.lines().filter(|line| !line.trim().is_empty());
-    unless(left.filter(|line| !is_about_sandbox(source, line)))
+    fail_on_errors(left.filter(|line| !is_about_sandbox(source, line)))
 }
 
 /// Whether a line is about the test environment, and not about the file.
@@ -58,7 +58,7 @@ mod tests {
 
     fn read(source: &Source, code: i32, output: &str) -> Result<(), String> {
         let status = ExitStatus::from_raw(code << 8);
-        reads(source, &Termination::Exited(status, output.to_owned()))
+        evaluate(source, &Termination::Exited(status, output.to_owned()))
     }
 
     #[test]

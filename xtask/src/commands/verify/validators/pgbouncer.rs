@@ -1,31 +1,31 @@
 //! PgBouncer can only check a file by loading it: it is started with the file. If the file is good, PgBouncer exits only
 //! because its address does not exist here.
 
-use super::{DEFAULTS, to_strings, unless};
+use super::{DEFAULTS, fail_on_errors, to_strings};
 use crate::commands::verify::case::{Checks, Subject, Termination, Validator};
 
 pub(super) const PROGRAM: Validator = Validator {
     label: "pgbouncer",
     programs: &["pgbouncer"],
     install_hint: "pgbouncer",
-    checks: Checks::Services(|service| service.mounted("pgbouncer.ini").map(Subject::File)),
+    checks: Checks::Services(|service| service.mounted_file("pgbouncer.ini").map(Subject::File)),
     check_command: |setting| to_strings(&["pgbouncer", &setting.config]).collect(),
-    until: Some("process up"),
-    reads: |_, end| reads(end),
+    ready_text: Some("process up"),
+    evaluate: |_, end| evaluate(end),
     ..DEFAULTS
 };
 
 /// The message that it prints after it has read the whole file.
-const LOADED: &str = "kernel file descriptor limit";
+const LOADED_MESSAGE: &str = "kernel file descriptor limit";
 
-fn reads(end: &Termination) -> Result<(), String> {
+fn evaluate(end: &Termination) -> Result<(), String> {
     let Termination::Exited(_, output) = end else {
         return Ok(());
     };
-    let complaints = output.lines();
-    let complaints = complaints.filter(|line| line.contains(" ERROR ") || line.contains(" FATAL "));
-    unless(complaints.filter(|line| !is_about_sandbox(line)))?;
-    match output.contains(LOADED) {
+    let errors = output.lines();
+    let errors = errors.filter(|line| line.contains(" ERROR ") || line.contains(" FATAL "));
+    fail_on_errors(errors.filter(|line| !is_about_sandbox(line)))?;
+    match output.contains(LOADED_MESSAGE) {
         true => Ok(()),
         false => Err(output.trim().to_owned()),
     }
@@ -46,7 +46,7 @@ mod tests {
     #[test]
     fn a_complaint_is_a_refusal_unless_it_is_of_the_place() {
         let read = |output: &str| {
-            reads(&Termination::Exited(
+            evaluate(&Termination::Exited(
                 ExitStatus::default(),
                 output.to_owned(),
             ))

@@ -16,7 +16,7 @@ pub(super) const CONFIGURATION: Validator = Validator {
     checks: Checks::Services(|service| subject_by_path(service, "/etc/prometheus/prometheus.yml")),
     check_command: |setting| {
         // Outside the service's container, the rule files are not at the paths in the configuration.
-        let inside = setting.case.inside.as_deref() == Some(setting.config.as_str());
+        let inside = setting.case.container_path.as_deref() == Some(setting.config.as_str());
         let depth: &[&str] = if inside { &[] } else { &["--syntax-only"] };
         to_strings(&["promtool", "check", "config"])
             .chain(to_strings(depth))
@@ -31,7 +31,11 @@ pub(super) const TESTS: Validator = Validator {
     label: "promtool test rules",
     programs: &["promtool"],
     install_hint: "promtool, which comes with Prometheus",
-    checks: Checks::Services(|service| service.mounted("promtool.tests.yml").map(Subject::File)),
+    checks: Checks::Services(|service| {
+        service
+            .mounted_file("promtool.tests.yml")
+            .map(Subject::File)
+    }),
     check_command: |setting| {
         to_strings(&["/bin/sh", "-c", include_str!("rule_tests.sh"), "sh"])
             .chain(to_strings(&[setting.scratch.as_str(), &setting.config]))
@@ -60,6 +64,6 @@ pub(super) const ALERTMANAGER: Validator = Validator {
 
 /// A file by its path, because a rule file is named after its component and may have the same name.
 fn subject_by_path(service: &Service, file: &str) -> Option<Subject> {
-    let exists = service.on_disk(file).is_some_and(|file| file.is_file());
+    let exists = service.host_path(file).is_some_and(|file| file.is_file());
     exists.then(|| Subject::File(file.to_owned()))
 }

@@ -2,18 +2,18 @@
 //! exist here and its ports may be in use, so they are replaced.
 
 use super::etcd::free_ports;
-use super::{DEFAULTS, succeeded, to_strings};
+use super::{DEFAULTS, expect_success, to_strings};
 use crate::commands::verify::case::{Checks, Subject, Validator};
 
 pub(super) const PROGRAM: Validator = Validator {
     label: "redis-server",
     programs: &["redis-server", "redis-cli", "sh"],
     install_hint: "redis-server and redis-cli",
-    checks: Checks::Services(|service| service.mounted("redis.conf").map(Subject::File)),
+    checks: Checks::Services(|service| service.mounted_file("redis.conf").map(Subject::File)),
     check_command: |setting| {
         let ports = free_ports(2);
         let ports: Vec<_> = ports.iter().map(u16::to_string).collect();
-        to_strings(&["sh", "-c", LOAD, "sh", &setting.config])
+        to_strings(&["sh", "-c", LOAD_SCRIPT, "sh", &setting.config])
             .chain(to_strings(&[
                 &ports[0],
                 &ports[1],
@@ -21,18 +21,18 @@ pub(super) const PROGRAM: Validator = Validator {
             ]))
             .collect()
     },
-    reads: |_, end| succeeded(end).map_err(|said| point(&said).to_owned()),
+    evaluate: |_, end| expect_success(end).map_err(|said| extract_error(&said).to_owned()),
     ..DEFAULTS
 };
 
 /// The error message in its log, without the lines before it.
-fn point(log: &str) -> &str {
+fn extract_error(log: &str) -> &str {
     log.find("*** FATAL").map_or(log, |at| &log[at..])
 }
 
 /// Arguments: the file, a port, a port for the cluster bus and a directory. A server that asks for a password has loaded its
 /// file. A client that has a password in its environment first prints that the server did not need one.
-const LOAD: &str = r#"
+const LOAD_SCRIPT: &str = r#"
 redis-server "$1" --bind 127.0.0.1 --port "$2" --cluster-port "$3" --dir "$4" --daemonize no >"$4/redis.log" 2>&1 &
 server=$!
 i=0

@@ -30,7 +30,7 @@ pub(super) fn split(
     for (number, test) in items(&tests).enumerate() {
         let files = match number {
             0 => rules.keys().copied().collect(),
-            _ => needed(test, &rules),
+            _ => required_rule_files(test, &rules),
         };
         parts.entry(files).or_default().push(test.clone());
     }
@@ -45,7 +45,7 @@ pub(super) fn split(
 }
 
 /// The files with an alert of the tested name, and those that record a series which they use.
-fn needed<'a>(test: &Value, rules: &Rules<'a>) -> BTreeSet<&'a str> {
+fn required_rule_files<'a>(test: &Value, rules: &Rules<'a>) -> BTreeSet<&'a str> {
     let alerts = Vec::from_iter(items(&test["alert_rule_test"]).map(|case| &case["alertname"]));
     let mut files = BTreeSet::new();
     loop {

@@ -6,8 +6,8 @@ use lurus_spec::file_tree::File;
 use lurus_spec::plan::{Cost, Plan};
 
 use super::DockerHost;
-use crate::observe::drift::{Finding, Kind, abbreviate, rollout};
-use crate::observe::facts::{COMPOSE, HostFacts};
+use crate::observe::drift::{Finding, Kind, abbreviate, rollout_command};
+use crate::observe::facts::{COMPOSE_FILE, HostFacts};
 
 /// Whether a change of this file needs more than `docker compose up`.
 pub(in crate::observe::drift) fn needs_loading(file: &File) -> bool {
@@ -20,14 +20,14 @@ pub(super) fn findings(
     place: &DockerHost<'_>,
     facts: &HostFacts,
 ) -> Vec<Finding> {
-    let Some(applied) = &facts.applied else {
+    let Some(applied) = &facts.loaded_files else {
         return Vec::new();
     };
     let finding = |kind, message| Finding {
         subject: None,
         kind,
         message,
-        fix_commands: rollout(plan),
+        fix_commands: rollout_command(plan),
     };
     if applied.is_empty() {
         let message = format!("{host} has no record of what its members have loaded");
@@ -36,9 +36,14 @@ pub(super) fn findings(
     // Files that the host does not have yet are reported as drift.
     let is_copied = |path: &str| facts.files.get(path) == place.folder.files.get(path);
     let mut unloaded: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for (path, file) in &place.reloaded {
+    for (path, file) in &place.reloadable_files {
         if is_copied(path) && applied.get(*path) != Some(&file.text) {
-            for member in file.impact.workloads.iter().filter(|name| facts.runs(name)) {
+            for member in file
+                .impact
+                .workloads
+                .iter()
+                .filter(|name| facts.is_running(name))
+            {
                 unloaded
                     .entry(member)
                     .or_default()
@@ -54,7 +59,9 @@ pub(super) fn findings(
     });
     let migrations = plan
         .migrations()
-        .filter(|(service, _)| is_copied(COMPOSE) && facts.lacks_migration(service, &place.project))
+        .filter(|(service, _)| {
+            is_copied(COMPOSE_FILE) && facts.lacks_migration(service, &place.project)
+        })
         .map(|(service, _)| {
             format!(
                 "the migration of {} has not run for the release on {host}",

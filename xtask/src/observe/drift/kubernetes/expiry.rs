@@ -8,12 +8,12 @@ use lurus_spec::targets::k3s::K3s;
 use crate::observe::drift::{Finding, Kind, RunQuery};
 
 /// A finding once a restart would renew them. Credentials without a certificate tell nothing.
-pub(crate) fn expiring(plan: &Plan, ask: &RunQuery<'_>) -> Option<Finding> {
+pub(crate) fn expiry_finding(plan: &Plan, run_query: &RunQuery<'_>) -> Option<Finding> {
     let line = format!(
         "kubectl config view --minify --raw -o 'jsonpath={{.users[0].user.client-certificate-data}}' | openssl base64 -d -A | {{ dates=$(openssl x509 -noout -enddate -checkend {}) || echo \"$dates\"; }}",
-        K3s::RENEWS_WITHIN
+        K3s::RENEWAL_WINDOW_SECONDS
     );
-    let answer = ask(&line).ok()?;
+    let answer = run_query(&line).ok()?;
     let end = answer.lines().next()?.strip_prefix("notAfter=")?;
     Some(Finding {
         subject: None,
@@ -32,11 +32,11 @@ mod tests {
     fn certificates_are_reported_in_their_last_90_days() {
         let compiled = crate::fixture::minimal();
         let found = |kubectl: &str| {
-            let ask = |line: &str| {
+            let run_query = |line: &str| {
                 let line = format!("kubectl() {{ {kubectl}; }}; {line}");
-                crate::system::remote::ask(&line)
+                crate::system::remote::run_query(&line)
             };
-            expiring(&compiled.plans["k3s"], &ask).is_some()
+            expiry_finding(&compiled.plans["k3s"], &run_query).is_some()
         };
         let lasting = |days: u32| {
             format!(

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 /// What Kubernetes counts and remembers itself.
-const OF_SERVER: &[&str] = &[
+const SERVER_MANAGED_FIELDS: &[&str] = &[
     "metadata.annotations.kubectl.kubernetes.io/last-applied-configuration",
     "metadata.creationTimestamp",
     "metadata.generation",
@@ -26,14 +26,19 @@ pub(super) fn differences(before: &Value, after: &Value) -> Vec<String> {
 }
 
 fn compare(path: &str, before: Option<&Value>, after: Option<&Value>, found: &mut Vec<String>) {
-    if before == after || OF_SERVER.contains(&path) {
+    if before == after || SERVER_MANAGED_FIELDS.contains(&path) {
         return;
     }
     match (before, after) {
         (Some(Value::Object(before)), Some(Value::Object(after))) => {
             let keys: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
             for key in keys {
-                compare(&below(path, key), before.get(key), after.get(key), found);
+                compare(
+                    &join_path(path, key),
+                    before.get(key),
+                    after.get(key),
+                    found,
+                );
             }
         }
         (Some(Value::Array(before)), Some(Value::Array(after)))
@@ -43,7 +48,7 @@ fn compare(path: &str, before: Option<&Value>, after: Option<&Value>, found: &mu
             for key in names {
                 let [before, after] =
                     [before, after].map(|all| all.iter().find(|item| name(item) == Some(key)));
-                compare(&below(path, key), before, after, found);
+                compare(&join_path(path, key), before, after, found);
             }
         }
         (None, _) => found.push(format!("{path} is missing")),
@@ -59,32 +64,33 @@ fn compare(path: &str, before: Option<&Value>, after: Option<&Value>, found: &mu
 
 /// What somebody has added to an object, and `kubectl apply` leaves there: entries of lists, and files of a ConfigMap. Other
 /// settings that are not described may be defaults of Kubernetes.
-pub(super) fn added(described: &Value, known: &Value) -> Vec<String> {
+pub(super) fn added_fields(described: &Value, known: &Value) -> Vec<String> {
     let mut found = Vec::new();
-    search("", described, known, &mut found);
+    collect_added("", described, known, &mut found);
     found
 }
 
-fn search(path: &str, described: &Value, known: &Value, found: &mut Vec<String>) {
-    match (described, known) {
-        (Value::Object(described), Value::Object(known)) => {
-            for (key, known) in known {
-                let own = below(path, key);
+fn collect_added(path: &str, described: &Value, live: &Value, found: &mut Vec<String>) {
+    match (described, live) {
+        (Value::Object(described), Value::Object(live)) => {
+            for (key, live) in live {
+                let child_path = join_path(path, key);
                 match described.get(key) {
-                    Some(described) => search(&own, described, known, found),
-                    None if path == "data" => found.push(own),
+                    Some(described) => collect_added(&child_path, described, live, found),
+                    None if path == "data" => found.push(child_path),
                     None => {}
                 }
             }
         }
-        (Value::Array(described), Value::Array(known))
+        (Value::Array(described), Value::Array(live))
             if described.iter().all(|item| name(item).is_some()) =>
         {
-            for known in known {
-                let own = name(known).map_or_else(|| path.to_owned(), |name| below(path, name));
-                match described.iter().find(|item| name(item) == name(known)) {
-                    Some(described) => search(&own, described, known, found),
-                    None => found.push(own),
+            for live in live {
+                let child_path =
+                    name(live).map_or_else(|| path.to_owned(), |name| join_path(path, name));
+                match described.iter().find(|item| name(item) == name(live)) {
+                    Some(described) => collect_added(&child_path, described, live, found),
+                    None => found.push(child_path),
                 }
             }
         }
@@ -98,7 +104,7 @@ fn name(item: &Value) -> Option<&str> {
     keys.iter().find_map(|key| item[*key].as_str())
 }
 
-fn below(path: &str, key: &str) -> String {
+fn join_path(path: &str, key: &str) -> String {
     match path {
         "" => key.to_owned(),
         _ => format!("{path}.{key}"),
@@ -160,7 +166,7 @@ mod tests {
         let mut known = described.clone();
         known["spec"]["containers"][0]["terminationMessagePath"] = json!("/dev/termination-log");
         known["spec"]["args"] = json!(["one", "two"]);
-        assert!(added(&described, &known).is_empty());
+        assert!(added_fields(&described, &known).is_empty());
         known["spec"]["containers"][0]["env"] = json!([{"name": "B"}, {"name": "A"}]);
         let container = json!({"name": "side"});
         known["spec"]["containers"]
@@ -168,8 +174,11 @@ mod tests {
             .unwrap()
             .push(container);
         let expected = ["spec.containers.a.env.B", "spec.containers.side"];
-        assert_eq!(added(&described, &known), expected);
+        assert_eq!(added_fields(&described, &known), expected);
         let file = |name: &str| json!({"data": {"a.conf": "", name: ""}});
-        assert_eq!(added(&file("a.conf"), &file("b.conf")), ["data.b.conf"]);
+        assert_eq!(
+            added_fields(&file("a.conf"), &file("b.conf")),
+            ["data.b.conf"]
+        );
     }
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct UnreadyReason {
     pub(super) detail: String,
-    pub(super) then: NextStep,
+    pub(super) next_step: NextStep,
 }
 
 /// What helps.
@@ -25,30 +25,30 @@ pub(super) enum NextStep {
 }
 
 /// Whether a condition of an object is true.
-pub(super) fn holds(object: &Value, condition: &str) -> bool {
-    found(object, condition).is_some_and(|found| found["status"] == "True")
+pub(super) fn is_condition_true(object: &Value, condition: &str) -> bool {
+    find_condition(object, condition).is_some_and(|found| found["status"] == "True")
 }
 
-fn found<'o>(object: &'o Value, condition: &str) -> Option<&'o Value> {
+fn find_condition<'o>(object: &'o Value, condition: &str) -> Option<&'o Value> {
     let conditions = object["status"]["conditions"].as_array()?;
     conditions.iter().find(|found| found["type"] == condition)
 }
 
 /// Whether its program runs.
-pub(super) fn runs(pod: &Value) -> bool {
+pub(super) fn is_running(pod: &Value) -> bool {
     !pod["status"]["containerStatuses"][0]["state"]["running"].is_null()
 }
 
 /// Why a pod is not ready; `None` if it is.
-pub(super) fn shortfall(pod: &Value) -> Option<UnreadyReason> {
+pub(super) fn unready_reason(pod: &Value) -> Option<UnreadyReason> {
     let (metadata, status) = (&pod["metadata"], &pod["status"]);
     let is_leaving = !metadata["deletionTimestamp"].is_null();
-    if holds(pod, "Ready") && !is_leaving {
+    if is_condition_true(pod, "Ready") && !is_leaving {
         return None;
     }
     let container = &status["containerStatuses"][0];
     let state = &container["state"];
-    let (detail, then) = if is_leaving {
+    let (detail, next_step) = if is_leaving {
         // `member.sh` keeps the pod of a member that it has stopped, so that no other takes its place.
         let marks = metadata["finalizers"].as_array().into_iter().flatten();
         let mut marks = marks.filter_map(Value::as_str);
@@ -57,14 +57,14 @@ pub(super) fn shortfall(pod: &Value) -> Option<UnreadyReason> {
             false => ("is being deleted".to_owned(), NextStep::Describe),
         }
     } else if let Some(reason) = state["waiting"]["reason"].as_str() {
-        waits(reason, pod)
+        waiting_reason(reason, pod)
     } else if !state["terminated"].is_null() {
-        (ended(&state["terminated"]), NextStep::Logs)
+        (termination_reason(&state["terminated"]), NextStep::Logs)
     } else if status["phase"] == "Failed" {
-        (reasoned("failed", status), NextStep::Describe)
+        (with_reason("failed", status), NextStep::Describe)
     } else if state["running"].is_null() {
-        match found(pod, "PodScheduled").filter(|found| found["status"] == "False") {
-            Some(found) => (reasoned("pending", found), NextStep::Describe),
+        match find_condition(pod, "PodScheduled").filter(|found| found["status"] == "False") {
+            Some(found) => (with_reason("pending", found), NextStep::Describe),
             None => ("starting".to_owned(), NextStep::Describe),
         }
     } else if container["started"] == false {
@@ -72,15 +72,15 @@ pub(super) fn shortfall(pod: &Value) -> Option<UnreadyReason> {
     } else {
         ("not ready".to_owned(), NextStep::Logs)
     };
-    Some(UnreadyReason { detail, then })
+    Some(UnreadyReason { detail, next_step })
 }
 
 /// A container that waits for its program to run.
-fn waits(reason: &str, pod: &Value) -> (String, NextStep) {
+fn waiting_reason(reason: &str, pod: &Value) -> (String, NextStep) {
     let container = &pod["status"]["containerStatuses"][0];
     match reason {
         "CrashLoopBackOff" => {
-            let last = ended(&container["lastState"]["terminated"]);
+            let last = termination_reason(&container["lastState"]["terminated"]);
             (format!("keeps crashing, {last}"), NextStep::Logs)
         }
         "ErrImagePull" | "ErrImageNeverPull" | "ImagePullBackOff" | "InvalidImageName" => {
@@ -91,14 +91,14 @@ fn waits(reason: &str, pod: &Value) -> (String, NextStep) {
         // It may also wait for a volume that never comes.
         "ContainerCreating" | "PodInitializing" => ("starting".to_owned(), NextStep::Describe),
         _ => (
-            reasoned(reason, &container["state"]["waiting"]),
+            with_reason(reason, &container["state"]["waiting"]),
             NextStep::Describe,
         ),
     }
 }
 
 /// How a program has ended.
-fn ended(state: &Value) -> String {
+fn termination_reason(state: &Value) -> String {
     match state["reason"] == "OOMKilled" {
         true => "out of memory".to_owned(),
         false => format!("exited with {}", state["exitCode"]),
@@ -106,7 +106,7 @@ fn ended(state: &Value) -> String {
 }
 
 /// Adds the first line of the message, or the reason if there is no message.
-fn reasoned(what: &str, of: &Value) -> String {
+fn with_reason(what: &str, of: &Value) -> String {
     let message = of["message"].as_str().or_else(|| of["reason"].as_str());
     let message = message.and_then(|message| message.lines().next());
     message.map_or_else(|| what.to_owned(), |message| format!("{what}: {message}"))
@@ -126,11 +126,14 @@ mod tests {
     }
 
     #[track_caller]
-    fn check(metadata: Value, status: Value, detail: &str, then: NextStep) {
+    fn check(metadata: Value, status: Value, detail: &str, next_step: NextStep) {
         let spec = json!({"containers": [{"image": "store:7"}]});
         let pod = json!({"metadata": metadata, "spec": spec, "status": status});
         let detail = detail.to_owned();
-        assert_eq!(shortfall(&pod), Some(UnreadyReason { detail, then }));
+        assert_eq!(
+            unready_reason(&pod),
+            Some(UnreadyReason { detail, next_step })
+        );
     }
 
     #[test]
@@ -149,8 +152,8 @@ mod tests {
         };
         let killed = json!({"terminated": {"exitCode": 137, "reason": "OOMKilled"}});
         let full = "0/3 nodes are available: 3 Insufficient memory.";
-        let unplaced = json!({"type": "PodScheduled", "status": "False", "message": full});
-        for (status, how, then) in [
+        let unscheduled = json!({"type": "PodScheduled", "status": "False", "message": full});
+        for (status, how, next_step) in [
             (waits("CrashLoopBackOff", back), again, NextStep::Logs),
             (
                 waits("ImagePullBackOff", "Back-off pulling image"),
@@ -175,7 +178,7 @@ mod tests {
                 NextStep::Logs,
             ),
             (
-                json!({"phase": "Pending", "conditions": [unplaced]}),
+                json!({"phase": "Pending", "conditions": [unscheduled]}),
                 "pending: 0/3 nodes are available: 3 Insufficient memory.",
                 NextStep::Describe,
             ),
@@ -185,7 +188,7 @@ mod tests {
                 NextStep::Describe,
             ),
         ] {
-            check(json!({}), status, how, then);
+            check(json!({}), status, how, next_step);
         }
     }
 
@@ -193,7 +196,7 @@ mod tests {
     fn a_pod_that_was_stopped_is_not_ready() {
         let ready = json!({"conditions": [{"type": "Ready", "status": "True"}]});
         let pod = json!({"metadata": {}, "status": ready});
-        assert_eq!(shortfall(&pod), None);
+        assert_eq!(unready_reason(&pod), None);
         let leaves = json!({"deletionTimestamp": "2026-12-20T10:00:00Z"});
         check(
             leaves.clone(),

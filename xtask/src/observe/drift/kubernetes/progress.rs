@@ -3,22 +3,22 @@
 use lurus_spec::targets::k3s::state::ordered_secrets;
 use serde_json::Value;
 
-use super::pod::holds;
-use super::{Cluster, Finding, Kind, RunQuery, title, typed};
+use super::pod::is_condition_true;
+use super::{Cluster, Finding, Kind, RunQuery, kubectl_command, title};
 
 impl Cluster<'_> {
     /// The migrations for which new pods wait.
-    pub(super) fn migrations(&self, there: &[Value]) -> Vec<Finding> {
+    pub(super) fn migrations(&self, live: &[Value]) -> Vec<Finding> {
         let findings = self
-            .unfinished_migrations(there)
+            .unfinished_migrations(live)
             .into_iter()
             .map(|(service, job)| {
                 let mut types = vec![format!(
                     "{} --all-containers --ignore-errors",
-                    typed("logs", job)
+                    kubectl_command("logs", job)
                 )];
                 let mut how = "has not finished";
-                if holds(job, "Failed") {
+                if is_condition_true(job, "Failed") {
                     how = "failed";
                     types.push(format!(
                         "sh generated/{}/k3s/migrate-{service}.sh",
@@ -31,40 +31,39 @@ impl Cluster<'_> {
     }
 
     /// Their services and their Jobs.
-    pub(super) fn unfinished_migrations<'t>(
-        &self,
-        there: &'t [Value],
-    ) -> Vec<(&'t str, &'t Value)> {
-        let jobs = there.iter().filter(|job| {
-            !holds(job, "Complete") && !is_skipped(job) && self.described(job).is_some()
+    pub(super) fn unfinished_migrations<'t>(&self, live: &'t [Value]) -> Vec<(&'t str, &'t Value)> {
+        let jobs = live.iter().filter(|job| {
+            !is_condition_true(job, "Complete")
+                && !is_skipped(job)
+                && self.described_object(job).is_some()
         });
-        jobs.filter_map(|job| Some((self.migrated_by(job)?, job)))
+        jobs.filter_map(|job| Some((self.migrated_service(job)?, job)))
             .collect()
     }
 
     /// The service whose migration an object runs; `None` if it is no such Job.
-    pub(super) fn migrated_by<'t>(&self, object: &'t Value) -> Option<&'t str> {
-        let label = format!("{}/migration", self.plan.identity().word());
+    pub(super) fn migrated_service<'t>(&self, object: &'t Value) -> Option<&'t str> {
+        let label = format!("{}/migration", self.plan.identity().label_prefix());
         let service = object["metadata"]["labels"][&label].as_str();
         service.filter(|_| object["kind"] == "Job")
     }
 
     /// The controllers that still have pods of an earlier template, which may all be ready.
-    pub(super) fn releases(&self, there: &[Value]) -> Vec<Finding> {
-        let behind = there.iter().filter(|own| has_older_pods(own));
+    pub(super) fn unfinished_releases(&self, live: &[Value]) -> Vec<Finding> {
+        let behind = live.iter().filter(|own| has_older_pods(own));
         let findings = behind.map(|own| {
             let message = format!("{} still has pods of an earlier version", title(own));
-            not_ready(message, vec![typed("rollout status", own)])
+            not_ready(message, vec![kubectl_command("rollout status", own)])
         });
         findings.collect()
     }
 
     /// The certificates of `.acme(…)` that the edge lacks.
-    pub(super) fn certificates(&self, ask: &RunQuery<'_>) -> Vec<Finding> {
+    pub(super) fn missing_certificates(&self, run_query: &RunQuery<'_>) -> Vec<Finding> {
         let (secrets, apply) = ordered_secrets(self.plan);
         let kubectl = format!("kubectl -n {}", self.plan.identity().project());
         let findings = secrets.iter().filter_map(|name| {
-            match ask(&format!("{kubectl} get secret {name} --ignore-not-found -o name")) {
+            match run_query(&format!("{kubectl} get secret {name} --ignore-not-found -o name")) {
                 Ok(found) if !found.trim().is_empty() => None,
                 Ok(_) => Some(not_ready(
                     format!("{name} has not been issued: that needs cert-manager, its Issuer, and DNS records"),

@@ -48,11 +48,11 @@ fn cluster(plan: &Plan) -> Cluster<'_> {
 /// The objects as Kubernetes lists them, and at the end the pod of the server.
 fn live_objects(cluster: &Cluster<'_>) -> Vec<Value> {
     let objects = cluster.objects().cloned().map(|mut object| {
-        object["metadata"]["annotations"][APPLIED] = json!("{}");
+        object["metadata"]["annotations"][APPLIED_ANNOTATION] = json!("{}");
         object["status"]["conditions"] = json!([{"type": "Complete", "status": "True"}]);
         object
     });
-    let labels = json!({GROUP: "grafana"});
+    let labels = json!({GROUP_LABEL: "grafana"});
     let pod = json!({
         "kind": "Pod",
         "metadata": {"name": "grafana-1", "namespace": "lurus-minimal", "labels": labels},
@@ -66,13 +66,13 @@ fn live_objects(cluster: &Cluster<'_>) -> Vec<Value> {
 }
 
 /// What is found after a change in Kubernetes, if it answers this about the manifest of the server.
-fn found(change: &dyn Fn(&mut Vec<Value>), answer: Result<&str, &str>) -> Vec<Finding> {
+fn findings_after(change: &dyn Fn(&mut Vec<Value>), answer: Result<&str, &str>) -> Vec<Finding> {
     let plan = plan();
     let cluster = cluster(&plan);
-    let mut there = live_objects(&cluster);
-    change(&mut there);
-    let list = json!({"items": there}).to_string();
-    let ask = |line: &str| {
+    let mut live = live_objects(&cluster);
+    change(&mut live);
+    let list = json!({"items": live}).to_string();
+    let run_query = |line: &str| {
         if line.contains(" get ") {
             return Ok(list.clone());
         }
@@ -81,11 +81,11 @@ fn found(change: &dyn Fn(&mut Vec<Value>), answer: Result<&str, &str>) -> Vec<Fi
             false => Ok(String::new()),
         }
     };
-    cluster.compare(&ask).0
+    cluster.compare(&run_query).0
 }
 
-fn one<'t>(there: &'t mut [Value], kind: &str) -> &'t mut Value {
-    let mut objects = there.iter_mut();
+fn one<'t>(live: &'t mut [Value], kind: &str) -> &'t mut Value {
+    let mut objects = live.iter_mut();
     objects.find(|object| object["kind"] == kind).unwrap()
 }
 
@@ -103,41 +103,46 @@ fn a_cluster_as_described_has_no_findings_and_its_members_run() {
     let plan = plan();
     let cluster = cluster(&plan);
     let list = json!({"items": live_objects(&cluster)}).to_string();
-    let ask = |line: &str| match line.contains(" get ") {
+    let run_query = |line: &str| match line.contains(" get ") {
         true => Ok(list.clone()),
         false => Ok(String::new()),
     };
-    let (findings, running) = cluster.compare(&ask);
+    let (findings, running) = cluster.compare(&run_query);
     assert!(findings.is_empty(), "{findings:?}");
     assert_eq!(running, BTreeSet::from(["grafana-1".to_owned()]));
-    assert_eq!(cluster.size(), 1);
+    assert_eq!(cluster.member_count(), 1);
 }
 
 #[test]
 fn members_that_are_not_ready_are_found() {
     let check = |change: &dyn Fn(&mut Vec<Value>), expected: &str, types: &[&str]| {
-        check(&found(change, Ok("")), Kind::NotReady, expected, types);
+        check(
+            &findings_after(change, Ok("")),
+            Kind::NotReady,
+            expected,
+            types,
+        );
     };
     check(
-        &|there| one(there, "Pod")["status"]["conditions"][0]["status"] = json!("False"),
+        &|live| one(live, "Pod")["status"]["conditions"][0]["status"] = json!("False"),
         "grafana-1 on node-3: not ready",
         &["kubectl -n lurus-minimal logs --tail 50 grafana-1"],
     );
     check(
-        &|there| drop(there.pop()),
+        &|live| drop(live.pop()),
         "grafana-1: not created",
         &["kubectl -n lurus-minimal describe statefulset/grafana"],
     );
     check(
-        &|there| {
-            there.pop();
-            one(there, "StatefulSet")["spec"]["replicas"] = json!(0);
+        &|live| {
+            live.pop();
+            one(live, "StatefulSet")["spec"]["replicas"] = json!(0);
         },
         "grafana-1: not created",
         &[APPLY],
     );
     check(
-        &|there| one(there, "Job")["status"] = json!({}),
+        &|live| one(live, "Job")["status"] = json!({}),
         "nats-streams: has not finished",
         &["kubectl -n lurus-minimal logs --tail 50 -l app.kubernetes.io/name=nats-streams"],
     );
@@ -152,7 +157,8 @@ fn a_schedule_that_failed_waits_or_is_paused_is_found() {
     let runs = plan::TaskRuns::new("03:00".parse().unwrap(), None);
     group.unwrap().kind = plan::Kind::Scheduled(Box::new(runs));
     let cluster = cluster(&plan);
-    let object = |kind: &str| json!({"kind": kind, "metadata": {"labels": {GROUP: GROUPS[1]}}});
+    let object =
+        |kind: &str| json!({"kind": kind, "metadata": {"labels": {GROUP_LABEL: GROUPS[1]}}});
     let job = |time: &str, how: &str| {
         let mut job = object("Job");
         job["metadata"]["creationTimestamp"] = json!(time);
@@ -162,32 +168,32 @@ fn a_schedule_that_failed_waits_or_is_paused_is_found() {
     let (first, second) = ("2026-12-20T03:00:00Z", "2026-12-21T03:00:00Z");
     assert!(
         cluster
-            .schedules(&[job(first, "Failed"), job(second, "Complete")])
+            .schedule_findings(&[job(first, "Failed"), job(second, "Complete")])
             .is_empty()
     );
-    let space = "kubectl -n lurus-minimal";
+    let namespace = "kubectl -n lurus-minimal";
     check(
-        &cluster.schedules(&[job(second, "Failed"), job(first, "Complete")]),
+        &cluster.schedule_findings(&[job(second, "Failed"), job(first, "Complete")]),
         Kind::NotReady,
         "nats-streams: the last run failed",
         &[&format!(
-            "{space} logs --tail 50 -l app.kubernetes.io/name=nats-streams"
+            "{namespace} logs --tail 50 -l app.kubernetes.io/name=nats-streams"
         )],
     );
     let mut paused = object("CronJob");
     paused["spec"]["suspend"] = json!(true);
     check(
-        &cluster.schedules(&[paused]),
+        &cluster.schedule_findings(&[paused]),
         Kind::Drifted,
         "nats-streams: the schedule is paused",
         &[&format!(
-            "{space} patch cronjob nats-streams -p '{{\"spec\":{{\"suspend\":false}}}}'"
+            "{namespace} patch cronjob nats-streams -p '{{\"spec\":{{\"suspend\":false}}}}'"
         )],
     );
     let mut leaves = object("Pod");
     leaves["metadata"]["deletionTimestamp"] = json!(first);
     leaves["spec"]["nodeName"] = json!("node-3");
-    let found = cluster.schedules(&[leaves]);
+    let found = cluster.schedule_findings(&[leaves]);
     assert!(
         found[0]
             .message
@@ -206,7 +212,7 @@ fn few_manifests_are_compared_at_the_same_time() {
     assert!(cluster.manifests.len() > 10);
     let list = json!({"items": live_objects(&cluster)}).to_string();
     let (now, max) = (AtomicUsize::new(0), AtomicUsize::new(0));
-    let ask = |line: &str| {
+    let run_query = |line: &str| {
         if line.contains(" get ") {
             return Ok(list.clone());
         }
@@ -214,21 +220,21 @@ fn few_manifests_are_compared_at_the_same_time() {
         // The first wait for the others, however slowly threads start.
         for _ in 0..2000 {
             thread::sleep(Duration::from_millis(5));
-            if max.load(Ordering::SeqCst) >= AT_ONCE {
+            if max.load(Ordering::SeqCst) >= MAX_CONCURRENT_DIFFS {
                 break;
             }
         }
         now.fetch_sub(1, Ordering::SeqCst);
         Ok(String::new())
     };
-    cluster.compare(&ask);
-    assert_eq!(max.into_inner(), AT_ONCE);
+    cluster.compare(&run_query);
+    assert_eq!(max.into_inner(), MAX_CONCURRENT_DIFFS);
 }
 
 #[test]
 fn objects_that_differ_are_found() {
     let check = |answer: Result<&str, &str>, kind: Kind, expected: &str, types: &[&str]| {
-        check(&found(&|_| {}, answer), kind, expected, types);
+        check(&findings_after(&|_| {}, answer), kind, expected, types);
     };
     check(
         Ok(DIFFERENCE),
@@ -262,34 +268,39 @@ fn objects_that_differ_are_found() {
 #[test]
 fn what_is_not_described_is_found() {
     let check = |change: &dyn Fn(&mut Vec<Value>), expected: &str, types: &[&str]| {
-        check(&found(change, Ok("")), Kind::Drifted, expected, types);
+        check(
+            &findings_after(change, Ok("")),
+            Kind::Drifted,
+            expected,
+            types,
+        );
     };
     check(
-        &|there| {
+        &|live| {
             let container =
-                &mut one(there, "StatefulSet")["spec"]["template"]["spec"]["containers"][0];
+                &mut one(live, "StatefulSet")["spec"]["template"]["spec"]["containers"][0];
             let variables = container["env"].as_array_mut().unwrap();
             variables.push(json!({"name": "DEBUG", "value": "hunter2"}));
         },
         "StatefulSet grafana has what is not described: spec.template.spec.containers.grafana.env.DEBUG",
         &["kubectl -n lurus-minimal edit statefulset/grafana"],
     );
-    let leave = |there: &mut Vec<Value>, kind: &str| {
-        let mut old = one(there, kind).clone();
+    let leave = |live: &mut Vec<Value>, kind: &str| {
+        let mut old = one(live, kind).clone();
         old["metadata"]["name"] = json!("old");
-        there.push(old);
+        live.push(old);
     };
     check(
-        &|there| leave(there, "Service"),
+        &|live| leave(live, "Service"),
         "Service old is not described",
         &["kubectl -n lurus-minimal delete service/old"],
     );
     // A task that has ended, and what Kubernetes has made itself.
-    let finished = |there: &mut Vec<Value>| {
-        leave(there, "Job");
-        there.push(json!({"kind": "ConfigMap", "metadata": {"name": "kube-root-ca.crt"}}));
+    let finished = |live: &mut Vec<Value>| {
+        leave(live, "Job");
+        live.push(json!({"kind": "ConfigMap", "metadata": {"name": "kube-root-ca.crt"}}));
     };
-    assert!(found(&finished, Ok("")).is_empty());
+    assert!(findings_after(&finished, Ok("")).is_empty());
 }
 
 #[test]
@@ -297,8 +308,8 @@ fn a_kubernetes_that_does_not_answer_is_one_finding() {
     let plan = plan();
     let cluster = cluster(&plan);
     let compare = |answer: Result<&str, &str>| {
-        let ask = |_: &str| answer.map(str::to_owned).map_err(str::to_owned);
-        cluster.compare(&ask).0
+        let run_query = |_: &str| answer.map(str::to_owned).map_err(str::to_owned);
+        cluster.compare(&run_query).0
     };
     let refused = "The connection to the server 10.0.0.11:6443 was refused - did you specify the right host or port?";
     check(
@@ -331,11 +342,11 @@ fn secrets_are_compared_and_not_shown() {
         let kubectl = format!(
             "kubectl() {{ case $* in *create*) {create} ;; *) cat > /dev/null; {diff} ;; esac; }}"
         );
-        let ask = |line: &str| {
+        let run_query = |line: &str| {
             let line = format!("{kubectl}; {line}");
-            crate::system::remote::ask(&line)
+            crate::system::remote::run_query(&line)
         };
-        secret(provided, &ask)
+        secret_drift(provided, &run_query)
     };
     assert!(answer("echo made", "return 0").is_empty());
     let differs = "printf '@@ -1,5 +1,5 @@\\n kind: Secret\\n metadata:\\n   name: variables\\n data:\\n-  A: hunter2\\n+  A: hunter3\\n'; return 1";

@@ -10,8 +10,8 @@ use lurus_spec::targets::local::Local;
 use crate::backend::shell::Shell;
 use crate::observe::Observer;
 use crate::observe::drift::{self, Finding, Kind};
-use crate::planner::local::TIMEOUT;
-use crate::planner::local::settle::{checks, first_runs};
+use crate::planner::local::START_TIMEOUT;
+use crate::planner::local::settle::{checks, missing_first_runs};
 use crate::repo::workspace::Workspace;
 use crate::run::{Operation, Phase, Runner, StepFailure};
 use crate::safety::{CheckedPlan, check};
@@ -21,9 +21,9 @@ use crate::system::target::On;
 use crate::system::terminal::{WARNING, eprint};
 
 /// The phase after the checks.
-const FIRST_RUNS: usize = 1;
+const FIRST_RUNS_PHASE: usize = 1;
 
-pub(super) struct Settle<'a> {
+pub(super) struct PostStartChecks<'a> {
     pub(super) workspace: &'a Workspace,
     pub(super) compiled: &'a Compiled,
     pub(super) plan: &'a Plan,
@@ -35,11 +35,14 @@ pub(super) struct Settle<'a> {
     pub(super) findings: Option<Vec<Finding>>,
 }
 
-impl Settle<'_> {
+impl PostStartChecks<'_> {
     /// Drift that only a person can end is a warning.
     pub(super) fn run(mut self, runner: &Runner<'_>) -> Result<(), Failure> {
-        let checks = checks(self.plan, (self.timeout != TIMEOUT).then_some(self.timeout));
-        let phases = [self.checked(checks)?, CheckedPlan::default()].map(|plan| Phase {
+        let checks = checks(
+            self.plan,
+            (self.timeout != START_TIMEOUT).then_some(self.timeout),
+        );
+        let phases = [self.check_stages(checks)?, CheckedPlan::default()].map(|plan| Phase {
             needs_lock: false,
             folder: Some(self.shell.folder.to_owned()),
             ..Phase::of(plan)
@@ -57,7 +60,7 @@ impl Settle<'_> {
     }
 
     /// No member stops in these stages.
-    fn checked(&self, stages: Vec<Stage>) -> Result<CheckedPlan, Failure> {
+    fn check_stages(&self, stages: Vec<Stage>) -> Result<CheckedPlan, Failure> {
         check(
             self.plan,
             On::Local,
@@ -73,8 +76,8 @@ impl Settle<'_> {
         loop {
             let (mut observed, found) = drift::find(workspace, compiled, On::Local, &self.shell)?;
             let observer = Observer::new(plan, On::Local, &self.shell);
-            let of_products = drift::products::compare(&observer, &mut observed, &found.running);
-            let findings = [found.unreachable, found.findings, of_products].concat();
+            let product_urls = drift::products::compare(&observer, &mut observed, &found.running);
+            let findings = [found.unreachable, found.findings, product_urls].concat();
             let is_late = start.elapsed().as_secs() >= self.timeout;
             if is_late || findings.iter().all(|one| one.kind != Kind::Unknown) {
                 return Ok(findings);
@@ -85,22 +88,22 @@ impl Settle<'_> {
     }
 }
 
-impl Operation for Settle<'_> {
+impl Operation for PostStartChecks<'_> {
     fn begin(&mut self, phase: usize) -> Result<Option<CheckedPlan>, Failure> {
-        if phase != FIRST_RUNS {
+        if phase != FIRST_RUNS_PHASE {
             return Ok(None);
         }
         let findings = self.status()?;
-        let due = first_runs(self.plan, &findings);
-        self.findings = due.is_empty().then_some(findings);
-        self.checked(due).map(Some)
+        let pending_runs = missing_first_runs(self.plan, &findings);
+        self.findings = pending_runs.is_empty().then_some(findings);
+        self.check_stages(pending_runs).map(Some)
     }
 
     fn secrets(&self, _phase: usize) -> Vec<String> {
         self.secrets.clone()
     }
 
-    fn failed(
+    fn on_stage_failure(
         &mut self,
         phase: usize,
         _: &Stage,
@@ -108,11 +111,11 @@ impl Operation for Settle<'_> {
         failure: Failure,
     ) -> Result<(), Failure> {
         // A task that fails has printed why, and the cluster is usable without it.
-        if phase == FIRST_RUNS {
+        if phase == FIRST_RUNS_PHASE {
             return Ok(());
         }
         let cluster = &self.plan.folder;
-        Err(failure.then(&format!(
+        Err(failure.with_advice(&format!(
             "{cluster} keeps running; if it only needs longer, run `cargo xtask up {cluster}` again"
         )))
     }
@@ -120,7 +123,7 @@ impl Operation for Settle<'_> {
 
 /// The URLs of the sites, and the published ports of the first member of each group.
 pub(super) fn addresses(plan: &Plan, offset: u16) -> String {
-    let published = Local::published(plan);
+    let published = Local::published_ports(plan);
     let (mut sites, mut ports) = (String::new(), String::new());
     for workload in &plan.workloads {
         let Some(first) = workload.members.first() else {
@@ -137,12 +140,13 @@ pub(super) fn addresses(plan: &Plan, offset: u16) -> String {
             sites +=
                 &format!("  {url}  curl --insecure --resolve {site}:{number}:127.0.0.1 {url}\n");
         }
-        let own = workload.published.iter();
-        let own = own.filter_map(|port| Some(format!("{port} 127.0.0.1:{}", number(port)?)));
-        let own: Vec<String> = own.collect();
-        if !own.is_empty() {
-            ports += &format!("  {}: {}\n", first.name, own.join(", "));
+        let published_ports = workload.published.iter();
+        let published_ports =
+            published_ports.filter_map(|port| Some(format!("{port} 127.0.0.1:{}", number(port)?)));
+        let published_ports: Vec<String> = published_ports.collect();
+        if !published_ports.is_empty() {
+            ports += &format!("  {}: {}\n", first.name, published_ports.join(", "));
         }
     }
-    sites + &ports + &crate::system::ports::note(offset, "clients.json and the runbook")
+    sites + &ports + &crate::system::ports::offset_note(offset, "clients.json and the runbook")
 }

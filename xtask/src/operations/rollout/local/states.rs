@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use camino::Utf8PathBuf;
 use fs_err as fs;
 use lurus_spec::plan::Plan;
-use lurus_spec::targets::encryption::{of_containers, states};
+use lurus_spec::targets::encryption::{container_states_command, parse_states};
 
 use crate::backend::docker::LocalProject;
 use crate::planner::encryption::{self, Pass};
@@ -14,25 +14,28 @@ use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
 
 /// Among the provided files, which git ignores.
-fn note(workspace: &Workspace, cluster: &str) -> Utf8PathBuf {
+fn stopped_states_path(workspace: &Workspace, cluster: &str) -> Utf8PathBuf {
     let folder = workspace.generated.join(cluster);
     folder.join("provided/stopped.txt")
 }
 
 /// The passes that take the cluster to its described encryption. One that is stopped first starts as it was.
-pub(super) fn passes(
+pub(super) fn encryption_passes(
     workspace: &Workspace,
     project: &LocalProject,
     plan: &Plan,
 ) -> Result<Vec<Pass>, Failure> {
-    let from = |answer: &str| encryption::passes(plan, &states(plan, answer), &BTreeMap::new());
-    let running = project.run_shell(&of_containers(plan.identity()))?.stdout;
+    let from =
+        |answer: &str| encryption::passes(plan, &parse_states(plan, answer), &BTreeMap::new());
+    let running = project
+        .run_shell(&container_states_command(plan.identity()))?
+        .stdout;
     if !running.trim().is_empty() {
         return Ok(from(&running));
     }
-    let stopped = std::fs::read_to_string(note(workspace, plan.folder.as_str()));
+    let stopped = std::fs::read_to_string(stopped_states_path(workspace, plan.folder.as_str()));
     let passes = from(&stopped.unwrap_or_default());
-    let first = passes.first().map(Pass::before);
+    let first = passes.first().map(Pass::starting_pass);
     Ok(first.into_iter().chain(passes).collect())
 }
 
@@ -43,16 +46,16 @@ pub(super) fn save_states(
     name: &str,
     volumes: bool,
 ) -> Result<(), Failure> {
-    let note = note(workspace, name);
+    let states_path = stopped_states_path(workspace, name);
     for cluster in clusters(workspace, Some(name))? {
         let running = project
-            .run_shell(&of_containers(cluster.identity()))?
+            .run_shell(&container_states_command(cluster.identity()))?
             .stdout;
-        if volumes && note.exists() {
-            fs::remove_file(&note)?;
+        if volumes && states_path.exists() {
+            fs::remove_file(&states_path)?;
         } else if !volumes && !running.trim().is_empty() {
-            fs::create_dir_all(note.with_file_name(""))?;
-            fs::write(&note, running)?;
+            fs::create_dir_all(states_path.with_file_name(""))?;
+            fs::write(&states_path, running)?;
         }
     }
     Ok(())

@@ -27,13 +27,13 @@ impl IntermediatePass {
         let mut clusters = description::clusters(workspace, Some(cluster))?;
         clusters
             .iter_mut()
-            .for_each(|described| pass.hold(described));
+            .for_each(|described| pass.apply_to_description(described));
         let description = description::of(workspace, &clusters, Some(cluster), Warnings::Hidden)?;
         // On `local`, members of the pass before still have its folder mounted.
-        let all = scratch(workspace, cluster);
+        let all = scratch_dir(workspace, cluster);
         let root = all.join(&digest(description.compiled[0].record.to_string().as_bytes())[..12]);
         Ok(Self {
-            workspace: workspace.at(root.join("generated")),
+            workspace: workspace.with_generated_dir(root.join("generated")),
             description,
             has_own_certificates: pass.places_members(),
         })
@@ -41,19 +41,24 @@ impl IntermediatePass {
 
     /// Writes the files beside the generated ones of `workspace`, with the same secrets and certificates.
     pub(super) fn write(&self, workspace: &Workspace, on: On) -> Result<(), Failure> {
-        let (between, description) = (&self.workspace, &self.description);
+        let (intermediate, description) = (&self.workspace, &self.description);
         let (root, cluster) = (
-            between.above_generated(),
+            intermediate.generated_parent(),
             description.compiled[0].name.as_str(),
         );
         fs::create_dir_all(root)?;
         let private = std::fs::Permissions::from_mode(0o700);
-        fs::set_permissions(scratch(workspace, cluster), private)?;
+        fs::set_permissions(scratch_dir(workspace, cluster), private)?;
         let tree = description.tree();
-        sync(&tree, &between.generated, &description.scope, Mode::Write)?;
+        sync(
+            &tree,
+            &intermediate.generated,
+            &description.scope,
+            Mode::Write,
+        )?;
         let (secret, copy) = (
             workspace.generated.join(cluster),
-            between.generated.join(cluster),
+            intermediate.generated.join(cluster),
         );
         // Secrets that only other states have would be warned of.
         let plans = description.compiled[0].plans.values();
@@ -66,7 +71,7 @@ impl IntermediatePass {
             )])
             .collect();
         let scope = Scope::of(on.name());
-        let (store, copied) = (scope.store(&secret), scope.store(&copy));
+        let (store, copied) = (scope.store_path(&secret), scope.store_path(&copy));
         let all = fs::read_to_string(&store)?;
         let needed = all.split_inclusive('\n');
         // Comments have the earlier values, which a rollout may replace.
@@ -91,10 +96,10 @@ impl IntermediatePass {
             }
         }
         secrets::reconcile(
-            between,
+            intermediate,
             &description.compiled[0],
             scope,
-            MissingPolicy::Named,
+            MissingPolicy::Report,
         )?;
         Ok(())
     }
@@ -118,14 +123,14 @@ fn copy_folder(from: &Utf8Path, to: &Utf8Path) -> Result<(), Failure> {
 }
 
 /// The folder with the files of all passes of a cluster.
-fn scratch(workspace: &Workspace, cluster: &str) -> Utf8PathBuf {
+fn scratch_dir(workspace: &Workspace, cluster: &str) -> Utf8PathBuf {
     let target = workspace.generated.with_file_name("target");
     target.join("encryption").join(cluster)
 }
 
 /// Deletes the files of the passes, with their copies of the secrets.
-pub(super) fn forget(workspace: &Workspace, cluster: &str) -> Result<(), Failure> {
-    let folder = scratch(workspace, cluster);
+pub(super) fn delete_pass_files(workspace: &Workspace, cluster: &str) -> Result<(), Failure> {
+    let folder = scratch_dir(workspace, cluster);
     if folder.exists() {
         fs::remove_dir_all(folder)?;
     }

@@ -2,7 +2,7 @@ use std::cell::RefCell;
 
 use camino::Utf8PathBuf;
 use lurus_spec::prelude::{Cluster, Encryption, Redis};
-use lurus_spec::targets::encryption::states;
+use lurus_spec::targets::encryption::parse_states;
 use sample::inventory::minimal::{hosts, inventory, networks};
 
 use super::*;
@@ -33,12 +33,12 @@ struct Target {
     has_other_changes: bool,
 }
 
-impl Deploy for Target {
-    fn plan(&self, goal: Goal<'_>, _has_begun: bool) -> Result<CheckedPlan, Failure> {
+impl DeployTarget for Target {
+    fn plan(&self, goal: PassGoal<'_>, _has_begun: bool) -> Result<CheckedPlan, Failure> {
         let plan = &goal.description.compiled[0].plans["hosts"];
         let state = plan.encryption(&"cache".parse().unwrap());
         let stage = Stage::single_step(Action::Reload(state.to_string()), Vec::new());
-        let stages = (self.has_other_changes || goal.pass.moves()).then_some(stage);
+        let stages = (self.has_other_changes || goal.pass.changes_encryption()).then_some(stage);
         check(
             plan,
             On::Hosts,
@@ -64,10 +64,10 @@ fn roll_out(has_other_changes: bool, consent: &Consent) -> (String, Vec<String>)
     let workspace = &Workspace::new(spec, Some(generated)).unwrap();
     let description = &description::compiled(workspace, Some("shop"), Warnings::Hidden).unwrap();
     let compiled = &description.compiled[0];
-    secrets::reconcile(workspace, compiled, Scope::Deployed, MissingPolicy::Named).unwrap();
+    secrets::reconcile(workspace, compiled, Scope::Deployed, MissingPolicy::Report).unwrap();
     let (plan, target) = (&compiled.plans["hosts"], Target { has_other_changes });
-    let mut passes = encryption::passes(plan, &states(plan, "cache-1 off \n"), &[].into());
-    passes.insert(0, passes[0].before());
+    let mut passes = encryption::passes(plan, &parse_states(plan, "cache-1 off \n"), &[].into());
+    passes.insert(0, passes[0].starting_pass());
     let passes = Passes::plan(&target, On::Hosts, workspace, description, passes).unwrap();
     let preview_text = preview("shop", &passes.phases, &passes);
     let (shell, ran) = (Shell::new(&workspace.root, plan), RefCell::new(Vec::new()));

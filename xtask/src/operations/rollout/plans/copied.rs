@@ -19,16 +19,20 @@ fn reloads_and_migrations_are_made_up_for() {
         }
         cluster
     });
-    let (before, after) = (Commit::of(&TEMPLATE).deployed(), Commit::of(&changed));
+    let (before, after) = (Commit::of(&TEMPLATE).deployed_hosts(), Commit::of(&changed));
     for has_record in [true, false] {
-        let mut observed = after.deployed();
+        let mut observed = after.deployed_hosts();
         for (host, facts) in &mut observed.hosts {
             let loaded = &before.hosts[host];
-            (facts.is_unfinished, facts.attempts) = (true, vec![facts.runs.clone()]);
-            facts.applied = Some(Arc::default());
+            (facts.is_unfinished, facts.attempted_files) =
+                (true, vec![facts.running_files.clone()]);
+            facts.loaded_files = Some(Arc::default());
             if has_record {
-                (facts.runs, facts.before) = (loaded.runs.clone(), loaded.before.clone());
-                facts.applied = Some(loaded.runs.clone());
+                (facts.running_files, facts.running_services) = (
+                    loaded.running_files.clone(),
+                    loaded.running_services.clone(),
+                );
+                facts.loaded_files = Some(loaded.running_files.clone());
             }
         }
         let (_, stages) = after.stages(&observed, &[]).unwrap();

@@ -170,11 +170,11 @@ impl Repository {
             assert_eq!(is_refused, value.ends_with('!'), "{option} {value}");
             if is_refused {
                 let line = "gen --allow-danger=shop --reason 'the disk is full'";
-                assert_eq!(repository.run(line), Verdict::Fine);
+                assert_eq!(repository.run(line), Verdict::Success);
             }
         }
         // This would withdraw a consent that it takes for obsolete.
-        assert_eq!(repository.run("gen"), Verdict::Fine);
+        assert_eq!(repository.run("gen"), Verdict::Success);
         repository
     }
 
@@ -194,7 +194,7 @@ impl Repository {
     fn plan(&self, deployed: &[Text], value: Text, anyway: bool) -> Result<String, String> {
         let before = Vec::from_iter(deployed.iter().map(|value| self.description(value)));
         let before = Vec::from_iter(before.iter().map(Commit::of));
-        let mut observed = before.last().unwrap().deployed();
+        let mut observed = before.last().unwrap().deployed_hosts();
         observed
             .hosts
             .insert("node-1".to_owned(), before[0].healthy_host("node-1"));
@@ -204,7 +204,7 @@ impl Repository {
             anyway,
             _folder: TempDir::new().unwrap(),
         };
-        let in_use = former_hosts::in_use(commit.hosts_plan());
+        let in_use = former_hosts::hosts_in_use(commit.hosts_plan());
         observed
             .hosts
             .retain(|host, _| in_use.contains(host.as_str()));
@@ -328,7 +328,7 @@ fn a_revert_withdraws_consent_and_the_refusal_has_a_command_that_works() {
         let refusal = repository.plan(&values[..1], values[1], true).unwrap_err();
         let (_, command) = refusal.rsplit_once("cargo xtask ").unwrap();
         for line in [command, "gen", "gen --check"] {
-            assert_eq!(repository.run(line), Verdict::Fine);
+            assert_eq!(repository.run(line), Verdict::Success);
         }
         repository.plan(&values[..1], values[1], false).unwrap();
     });
@@ -419,7 +419,7 @@ fn another_off_site_retention_waits_for_the_lifecycle_rules() {
         })
     });
     let is_manual = |from: &Description, to: &Description| {
-        let plan = Commit::of(to).plan(&Commit::of(from).deployed(), &[]);
+        let plan = Commit::of(to).plan(&Commit::of(from).deployed_hosts(), &[]);
         plan.contains("this step is manual") && plan.contains("apply the new `lifecycle.json`")
     };
     assert!(is_manual(&month, &quarter));
@@ -430,17 +430,17 @@ fn another_off_site_retention_waits_for_the_lifecycle_rules() {
 fn one_host_of_the_last_release_needs_consent_to_a_default_of_the_cluster() {
     let description = Repository::after("name", &["etcd"]).description("etcd");
     let commit = Commit::of(&description);
-    let mut observed = commit.deployed();
+    let mut observed = commit.deployed_hosts();
     let host = observed.hosts.get_mut("node-3").unwrap();
-    let lines = host.runs[NAME].split_inclusive('\n');
+    let lines = host.running_files[NAME].split_inclusive('\n');
     let settings = String::from_iter(lines.filter(|line| !line.contains(" encryption = ")));
     let version = format!("version = \"{}\"", env!("CARGO_PKG_VERSION"));
-    let mut runs = BTreeMap::clone(&host.runs);
+    let mut runs = BTreeMap::clone(&host.running_files);
     runs.insert(
         NAME.to_owned(),
         settings.replace(&version, "version = \"0.7.0\""),
     );
-    host.runs = runs.into();
+    host.running_files = runs.into();
     let refusal = commit.plan(&observed, &[]);
     let danger = "a changed default is not allowed: the cluster encryption off → required";
     assert!(refusal.contains(danger), "{refusal}");

@@ -6,22 +6,24 @@ use lurus_spec::targets::PersistentVolumes;
 
 use super::*;
 use crate::backend::answer::Answer;
-use crate::changes::danger::{Consents, of_step};
+use crate::changes::danger::{Consents, step_danger};
 use crate::fixture::template::on_hosts;
 use crate::observe::departures::Departures;
 use crate::safety::members::{ensure_serving, mixed_architectures};
 
-const FIRST: (&str, u8) = ("node-1", 11);
-const SECOND: (&str, u8) = ("node-2", 12);
-const THIRD: (&str, u8) = ("node-3", 13);
-const FOURTH: (&str, u8) = ("node-4", 14);
+const FIRST_HOST: (&str, u8) = ("node-1", 11);
+const SECOND_HOST: (&str, u8) = ("node-2", 12);
+const THIRD_HOST: (&str, u8) = ("node-3", 13);
+const FOURTH_HOST: (&str, u8) = ("node-4", 14);
 
-static THREE: LazyLock<Description> = LazyLock::new(|| on_hosts(&[FIRST, SECOND, THIRD], 1));
-static FOUR: LazyLock<Description> = LazyLock::new(|| on_hosts(&[FIRST, SECOND, THIRD, FOURTH], 2));
+static THREE_HOSTS: LazyLock<Description> =
+    LazyLock::new(|| on_hosts(&[FIRST_HOST, SECOND_HOST, THIRD_HOST], 1));
+static FOUR_HOSTS: LazyLock<Description> =
+    LazyLock::new(|| on_hosts(&[FIRST_HOST, SECOND_HOST, THIRD_HOST, FOURTH_HOST], 2));
 static PRIMARY_MOVED: LazyLock<Description> =
-    LazyLock::new(|| on_hosts(&[FOURTH, SECOND, THIRD], 1));
+    LazyLock::new(|| on_hosts(&[FOURTH_HOST, SECOND_HOST, THIRD_HOST], 1));
 static BACKUPS_MOVED: LazyLock<Description> =
-    LazyLock::new(|| on_hosts(&[FIRST, SECOND, ("node-3", 15)], 1));
+    LazyLock::new(|| on_hosts(&[FIRST_HOST, SECOND_HOST, ("node-3", 15)], 1));
 
 fn ids(commit: &Commit<'_>, observed: &Observed) -> Vec<String> {
     let (_, stages) = commit.stages(observed, &[]).unwrap();
@@ -31,19 +33,19 @@ fn ids(commit: &Commit<'_>, observed: &Observed) -> Vec<String> {
 
 #[test]
 fn a_host_moves_alive() {
-    let (three, moved) = (Commit::of(&THREE), Commit::of(&PRIMARY_MOVED));
-    moved.assert_snapshots("move", &moved.finds(three.deployed()), &[]);
-    let four = Commit::of(&FOUR);
+    let (three, moved) = (Commit::of(&THREE_HOSTS), Commit::of(&PRIMARY_MOVED));
+    moved.assert_snapshots("move", &moved.observe_hosts_of(three.deployed_hosts()), &[]);
+    let four = Commit::of(&FOUR_HOSTS);
     assert_plan(
         "move-to-last-host",
-        &moved.plan(&moved.finds(four.deployed()), &[]),
+        &moved.plan(&moved.observe_hosts_of(four.deployed_hosts()), &[]),
     );
 }
 
 #[test]
 fn a_host_that_keeps_its_name_moves_after_its_death_once_the_operator_says_so() {
-    let (three, moved) = (Commit::of(&THREE), Commit::of(&BACKUPS_MOVED));
-    let mut observed = moved.finds(three.deployed());
+    let (three, moved) = (Commit::of(&THREE_HOSTS), Commit::of(&BACKUPS_MOVED));
+    let mut observed = moved.observe_hosts_of(three.deployed_hosts());
     assert!(ids(&moved, &observed).contains(&"carry/backups-1".to_owned()));
     observed.former_hosts[0].facts = Err("timed out".to_owned());
     assert!(
@@ -56,8 +58,8 @@ fn a_host_that_keeps_its_name_moves_after_its_death_once_the_operator_says_so() 
 
 #[test]
 fn a_silent_host_that_may_have_the_primary_gets_no_namesake() {
-    let (three, moved) = (Commit::of(&THREE), Commit::of(&PRIMARY_MOVED));
-    let mut observed = moved.finds(three.deployed());
+    let (three, moved) = (Commit::of(&THREE_HOSTS), Commit::of(&PRIMARY_MOVED));
+    let mut observed = moved.observe_hosts_of(three.deployed_hosts());
     observed.former_hosts[0].facts = Err("timed out".to_owned());
     assert!(
         moved
@@ -68,7 +70,7 @@ fn a_silent_host_that_may_have_the_primary_gets_no_namesake() {
 
 #[test]
 fn the_only_host_moves_with_all_its_volumes() {
-    let [old, new] = [FIRST, SECOND].map(|host| on_hosts(&[host], 1));
+    let [old, new] = [FIRST_HOST, SECOND_HOST].map(|host| on_hosts(&[host], 1));
     let notes = crate::changes::relocated::cautions(&new.compiled[0], &old.compiled[0].record);
     assert!(
         notes
@@ -77,7 +79,7 @@ fn the_only_host_moves_with_all_its_volumes() {
             .contains("rollout shop --from node-1")
     );
     let (old, new) = (Commit::of(&old), Commit::of(&new));
-    let mut observed = new.finds(old.deployed());
+    let mut observed = new.observe_hosts_of(old.deployed_hosts());
     let volumes = old.healthy_host("node-1").volumes.into_iter();
     let size = lurus_spec::literal::Size::mib(100);
     observed.volume_sizes = volumes.map(|volume| (volume, size)).collect();
@@ -99,22 +101,22 @@ fn the_only_host_moves_with_all_its_volumes() {
 
 #[test]
 fn a_stray_member_is_removed_and_a_lost_quorum_names_its_recovery() {
-    let three = Commit::of(&THREE);
-    let mut observed = three.deployed();
+    let three = Commit::of(&THREE_HOSTS);
+    let mut observed = three.deployed_hosts();
     let stray = ListedMember {
         id: "4".into(),
         name: String::new(),
         addresses: vec!["10.0.0.14".into()],
-        votes: true,
+        is_voter: true,
     };
     observed
-        .lists
+        .member_lists
         .values_mut()
         .for_each(|list| list.push(stray.clone()));
     assert_eq!(ids(&three, &observed), [format!("leave//{}", stray.id)]);
     assert!(three.plan(&observed, &[]).contains("10.0.0.14"));
 
-    observed.lists.clear();
+    observed.member_lists.clear();
     observed
         .hosts
         .extend(["node-1", "node-2"].map(|host| (host.to_owned(), empty_host())));
@@ -127,8 +129,8 @@ fn a_stray_member_is_removed_and_a_lost_quorum_names_its_recovery() {
 
 #[test]
 fn no_member_of_postgres_starts_empty_before_a_survivor_is_promoted() {
-    let three = Commit::of(&THREE);
-    let mut observed = three.deployed();
+    let three = Commit::of(&THREE_HOSTS);
+    let mut observed = three.deployed_hosts();
     observed
         .hosts
         .extend(["node-1", "node-2"].map(|host| (host.to_owned(), empty_host())));
@@ -139,15 +141,15 @@ fn no_member_of_postgres_starts_empty_before_a_survivor_is_promoted() {
 
 #[test]
 fn a_member_does_not_leave_a_store_that_has_no_primary() {
-    let (three, moved) = (Commit::of(&THREE), Commit::of(&PRIMARY_MOVED));
-    let mut observed = three.deployed();
+    let (three, moved) = (Commit::of(&THREE_HOSTS), Commit::of(&PRIMARY_MOVED));
+    let mut observed = three.deployed_hosts();
     let containers = &mut observed.hosts.get_mut("node-1").unwrap().containers;
     containers
         .iter_mut()
         .for_each(|made| made.container.state = "exited".into());
     assert!(
         moved
-            .plan(&moved.finds(observed), &[])
+            .plan(&moved.observe_hosts_of(observed), &[])
             .contains("or have the newest data")
     );
 }
@@ -155,8 +157,8 @@ fn a_member_does_not_leave_a_store_that_has_no_primary() {
 #[test]
 fn a_machine_stays_a_former_one_if_its_successor_takes_one_of_its_addresses() {
     let compiled = &PRIMARY_MOVED.compiled[0];
-    let settings =
-        THREE.compiled[0].record.to_string() + "host node-1 address = \"10.0.0.14 on floating\"\n";
+    let settings = THREE_HOSTS.compiled[0].record.to_string()
+        + "host node-1 address = \"10.0.0.14 on floating\"\n";
     let found = former_hosts::find(
         &compiled.plans["hosts"],
         &compiled.record,
@@ -171,9 +173,9 @@ fn a_machine_stays_a_former_one_if_its_successor_takes_one_of_its_addresses() {
 
 #[test]
 fn a_stopped_voter_starts_before_another_member_joins() {
-    let three = Commit::of(&THREE);
-    let mut observed = three.deployed();
-    for list in observed.lists.values_mut() {
+    let three = Commit::of(&THREE_HOSTS);
+    let mut observed = three.deployed_hosts();
+    for list in observed.member_lists.values_mut() {
         list.retain(|entry| entry.name != "etcd-2");
     }
     for made in &mut observed.hosts.get_mut("node-3").unwrap().containers {
@@ -188,25 +190,28 @@ fn a_stopped_voter_starts_before_another_member_joins() {
 
 #[test]
 fn a_cluster_that_may_have_run_starts_empty_only_on_request() {
-    let commit = Commit::of(&THREE);
-    let root = commit.workspace.above_generated();
+    let commit = Commit::of(&THREE_HOSTS);
+    let root = commit.workspace.generated_parent();
     let shell = shell(root);
     let git = "git init -q && git add generated/shop/settings.txt && \
                git -c user.name=a -c user.email=a@example.com -c commit.gpgsign=false commit -qm a";
-    shell.ask(git).unwrap();
+    shell.query(git).unwrap();
     let rollout = Rollout {
         workspace: &commit.workspace,
-        description: &THREE,
-        compiled: &THREE.compiled[0],
+        description: &THREE_HOSTS,
+        compiled: &THREE_HOSTS.compiled[0],
         plan: commit.hosts_plan(),
         shell: &shell,
         images: &SavedImages::default(),
-        without: &[],
+        down_hosts: &[],
         timeout: None,
         skips_migrations: false,
         pass: &Pass::default(),
     };
-    let (mut options, empty) = (commit.options(), commit.finds(Observed::default()));
+    let (mut options, empty) = (
+        commit.options(),
+        commit.observe_hosts_of(Observed::default()),
+    );
     let says = |is_ci, text: &str| {
         let message = format!("{:?}", rollout.check_empty_start(&options, &empty, is_ci));
         assert!(message.contains(text), "{message}");
@@ -214,15 +219,15 @@ fn a_cluster_that_may_have_run_starts_empty_only_on_request() {
     says(false, "first start");
     says(true, "would start empty, and a CI job");
     let reclone = "git clone -q . fresh && rm -rf .git && mv fresh/.git . && rm -r fresh";
-    shell.ask(reclone).unwrap();
+    shell.query(reclone).unwrap();
     says(false, "would start empty, and this clone cannot tell");
     rollout.mark_as_deployed(&options);
     says(false, "has deployed it before");
 
     let mut stored = PersistentVolumes::default();
     stored.volumes.entry("pg-1-data".to_owned()).or_default();
-    let step = &stored.lost(&PersistentVolumes::default())[0];
-    let terms = of_step(rollout.compiled, "shop/hosts/old", step).terms;
+    let step = &stored.lost_data(&PersistentVolumes::default())[0];
+    let terms = step_danger(rollout.compiled, "shop/hosts/old", step).terms;
     Consents::write(
         &root.join("consent/shop"),
         &terms.into_iter().collect(),
@@ -232,7 +237,7 @@ fn a_cluster_that_may_have_run_starts_empty_only_on_request() {
     .unwrap();
     says(false, "`cargo xtask rollout shop --from old`");
 
-    let running = rollout.check_empty_start(&options, &commit.deployed(), true);
+    let running = rollout.check_empty_start(&options, &commit.deployed_hosts(), true);
     assert_eq!(running.unwrap(), "");
     options.starts_empty = true;
     assert_eq!(
@@ -243,10 +248,13 @@ fn a_cluster_that_may_have_run_starts_empty_only_on_request() {
 
 #[test]
 fn not_all_edges_stop_at_once_while_a_host_stays() {
-    let others = on_hosts(&[("node-5", 15), ("node-6", 16), ("node-7", 17), FOURTH], 2);
+    let others = on_hosts(
+        &[("node-5", 15), ("node-6", 16), ("node-7", 17), FOURTH_HOST],
+        2,
+    );
     let verdict = |description: &Description, anyway| {
         let (commit, record) = (Commit::of(description), &description.compiled[0].record);
-        let observed = commit.finds(Commit::of(&FOUR).deployed());
+        let observed = commit.observe_hosts_of(Commit::of(&FOUR_HOSTS).deployed_hosts());
         let departures = Departures::of(commit.hosts_plan(), record, &observed);
         ensure_serving(
             commit.hosts_plan(),
@@ -266,9 +274,12 @@ fn not_all_edges_stop_at_once_while_a_host_stays() {
 
 #[test]
 fn two_servers_that_keep_their_names_are_not_replaced_at_once() {
-    let replaced = on_hosts(&[FIRST, ("node-2", 14), ("node-3", 15)], 1);
+    let replaced = on_hosts(&[FIRST_HOST, ("node-2", 14), ("node-3", 15)], 1);
     let replaced = Commit::of(&replaced);
-    let plan = replaced.plan(&replaced.finds(Commit::of(&THREE).deployed()), &[]);
+    let plan = replaced.plan(
+        &replaced.observe_hosts_of(Commit::of(&THREE_HOSTS).deployed_hosts()),
+        &[],
+    );
     assert!(plan.contains("nothing was changed"), "{plan}");
 }
 
@@ -276,7 +287,7 @@ fn two_servers_that_keep_their_names_are_not_replaced_at_once() {
 fn postgresql_gets_no_new_member_on_another_architecture() {
     let refusals = |description: &Description, arm: &str| {
         let commit = Commit::of(description);
-        let mut observed = commit.finds(Commit::of(&THREE).deployed());
+        let mut observed = commit.observe_hosts_of(Commit::of(&THREE_HOSTS).deployed_hosts());
         for (host, facts) in &mut observed.hosts {
             facts.machine = if host == arm { "aarch64" } else { "x86_64" }.to_owned();
         }
@@ -289,6 +300,6 @@ fn postgresql_gets_no_new_member_on_another_architecture() {
         "{moved:?}"
     );
     assert_eq!(refusals(&PRIMARY_MOVED, ""), [""; 0]);
-    assert_eq!(refusals(&THREE, "node-3"), [""; 0]);
-    assert_eq!(refusals(&FOUR, "node-4"), [""; 0]);
+    assert_eq!(refusals(&THREE_HOSTS, "node-3"), [""; 0]);
+    assert_eq!(refusals(&FOUR_HOSTS, "node-4"), [""; 0]);
 }

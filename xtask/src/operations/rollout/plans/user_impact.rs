@@ -5,7 +5,7 @@ use std::any::Any;
 use lurus_spec::prelude::{ImageRef, Patroni, Redis, Service};
 
 use super::*;
-use crate::changes::Disturbance;
+use crate::changes::Disruption;
 use crate::changes::danger::Consents;
 use crate::changes::report::Report;
 use crate::repo::sync::Baseline;
@@ -25,7 +25,7 @@ fn with<C: Any + Clone>(edit: impl Fn(C) -> C) -> Description {
 
 #[test]
 fn the_comment_and_the_plan_name_the_same_outages_and_switchovers() {
-    let deployed = Commit::of(&TEMPLATE).deployed();
+    let deployed = Commit::of(&TEMPLATE).deployed_hosts();
     for (new, expected) in [
         (with(|web: Service| web.env("LOG", "debug")), "nothing"),
         (
@@ -45,8 +45,8 @@ fn the_comment_and_the_plan_name_the_same_outages_and_switchovers() {
                 file.executable,
             )
         });
-        let comparison = Baseline::committed(files)
-            .compared(&tree, &new.scope)
+        let comparison = Baseline::from_commit(files)
+            .compare_with_diffs(&tree, &new.scope)
             .unwrap();
         let report = Report::of(
             &new,
@@ -65,7 +65,7 @@ fn the_comment_and_the_plan_name_the_same_outages_and_switchovers() {
             "{comment}"
         );
         let commit = Commit::of(&new);
-        let plan = commit.plan(&commit.finds(deployed.clone()), &[]);
+        let plan = commit.plan(&commit.observe_hosts_of(deployed.clone()), &[]);
         for (said, planned) in [("is down", "outage: "), ("writes to", "writes to")] {
             assert_eq!(
                 expected.contains(said),
@@ -95,9 +95,9 @@ fn an_outage_follows_the_calls_between_services() {
         cluster
     });
     let restart = |member: &str| {
-        let disturbance = Disturbance {
+        let disturbance = Disruption {
             restarted: [member.to_owned()].into(),
-            ..Disturbance::default()
+            ..Disruption::default()
         };
         user_impact(&described.compiled[0].plans["hosts"], &disturbance).join("; ")
     };

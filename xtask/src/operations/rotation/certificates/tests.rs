@@ -8,14 +8,14 @@ use lurus_spec::targets::local::Local;
 use super::super::Outage;
 use super::*;
 use crate::backend::shell::{FUNCTIONS, Shell};
-use crate::secrets::certificate::DAY;
-use crate::secrets::tls::ending;
+use crate::secrets::certificate::SECONDS_PER_DAY;
+use crate::secrets::tls::expiry_warnings;
 use crate::secrets::tls::tests::{Fixture, of_team, serving, with_tls};
-use crate::secrets::{Scope, rotation, unfinished};
+use crate::secrets::{Scope, rotation, unfinished_changes};
 use crate::system::target::On;
 
 /// A line that contains `$fails` fails. After each restart and reload, all members must accept each other's files.
-const PROGRAMS: &str = r#"
+const MOCK_PROGRAMS: &str = r#"
 did() {
     case $1 in *"$fails"*) return 1 ;; esac
     echo "$1" >>log
@@ -53,14 +53,14 @@ fn rotate(
     let shell = Shell {
         advisor: Default::default(),
         folder: root,
-        prelude: format!("{FUNCTIONS}fails='{fails}'{PROGRAMS}"),
+        prelude: format!("{FUNCTIONS}fails='{fails}'{MOCK_PROGRAMS}"),
     };
     let running =
         ["cache-1", "pg-1", "pg-2"].map(|name| format!("1\t{name}\trunning\tUp\ti\td\tf\n"));
     let ask = |line: &str| {
         let (mut clock, mut folder, mut state) = (now(), "/opt/lurus/shop", "Up");
         match fails {
-            "clock" if line.starts_with("ssh node-2") => clock -= DAY,
+            "clock" if line.starts_with("ssh node-2") => clock -= SECONDS_PER_DAY,
             "health" => state = "Up (unhealthy)",
             "home" => folder = "/home/admin/shop",
             _ => {}
@@ -76,7 +76,7 @@ fn rotate(
         on,
         outage: Outage::default(),
         shell: &shell,
-        ask: &ask,
+        run_query: &ask,
         simulator: None,
     };
     let result = super::rotate(&rotation, first, &Consent::GIVEN);
@@ -124,7 +124,7 @@ fn an_interrupted_change_of_the_authority_is_named_and_goes_on_where_it_ended() 
     let old = trusted();
     let (result, first) = rotate(&place, On::Local, Phase::TrustBoth, "restart pg-2");
     assert!(error_text(result).contains("rotate shop --ca --on local` to resume"));
-    let begun = unfinished(&place.workspace, &place.compiled, Scope::Local).unwrap();
+    let begun = unfinished_changes(&place.workspace, &place.compiled, Scope::Local).unwrap();
     assert_eq!(
         begun.into_values().collect::<Vec<_>>(),
         ["cargo xtask secrets rotate shop --ca --on local"]
@@ -146,7 +146,7 @@ fn an_interrupted_change_of_the_authority_is_named_and_goes_on_where_it_ended() 
     );
     assert!(!trusted().contains(&old));
     assert!(
-        unfinished(&place.workspace, &place.compiled, Scope::Local)
+        unfinished_changes(&place.workspace, &place.compiled, Scope::Local)
             .unwrap()
             .is_empty()
     );
@@ -194,7 +194,10 @@ fn a_team_brings_its_next_authority_and_the_same_root_costs_no_restart() {
 #[test]
 fn an_authority_that_has_ended_is_replaced_in_one_step() {
     let place = Fixture::new();
-    place.store(&Local).provide(now() - 4000 * DAY).unwrap();
+    place
+        .store(&Local)
+        .provide(now() - 4000 * SECONDS_PER_DAY)
+        .unwrap();
     let (result, commands) = rotate(&place, On::Local, Phase::Renew, "nothing");
     assert!(error_text(result).contains("the CA expired on") && commands.is_empty());
     let (result, commands) = rotate(&place, On::Local, Phase::TrustBoth, "nothing");
@@ -208,7 +211,7 @@ fn a_host_gets_only_its_certificates_and_only_if_its_clock_is_right() {
     // A change that has begun does not ask for the other files of hosts.
     place
         .store(&Hosts)
-        .record(Phase::Renew, &BTreeSet::new())
+        .record_progress(Phase::Renew, &BTreeSet::new())
         .unwrap();
     let (result, commands) = rotate(&place, On::Hosts, Phase::Renew, "home");
     assert!(error_text(result).contains("`cargo xtask rollout shop`") && commands.is_empty());
@@ -224,7 +227,7 @@ fn a_host_gets_only_its_certificates_and_only_if_its_clock_is_right() {
 #[test]
 fn a_renewal_that_a_port_does_not_serve_fails_and_is_repeated() {
     let mut place = place();
-    place.compiled = with_tls(Some(serving(&[]).also_on("sql", Handshake::Direct)));
+    place.compiled = with_tls(Some(serving(&[]).with_extra_port("sql", Handshake::Direct)));
     let (result, _) = rotate(&place, On::Local, Phase::Renew, "verify pg-1");
     let step = crate::step::Action::VerifyCertificates("pg-1".to_owned());
     assert!(error_text(result).contains(&step.title()));
@@ -271,7 +274,9 @@ fn a_rotation_that_has_handed_out_weak_certificates_is_repeated_on_unhealthy_mem
         let store = place.store(&Local);
         store.prepare(first, now()).unwrap();
         place.sh(&format!("provided/tls.d/local/{folder}"), "weaken pg-1");
-        store.record(stuck, &["pg-1".to_owned()].into()).unwrap();
+        store
+            .record_progress(stuck, &["pg-1".to_owned()].into())
+            .unwrap();
         // `secrets` replaces the files, but cannot tell the members.
         store.provide(now()).unwrap();
         let (result, commands) = rotate(&place, On::Local, first, "health");
@@ -286,7 +291,8 @@ fn a_weak_ca_is_reported_until_its_rotation() {
     let place = place();
     let weaken = "openssl x509 -sha1 -days 900 -in ca.crt -signkey ca.key -out weak; mv weak ca.crt; cp -R . ../next";
     place.sh("provided/tls.d/local/current", weaken);
-    let reported = || ending(&place.workspace, &Local, &place.compiled.plans["local"]).unwrap();
+    let reported =
+        || expiry_warnings(&place.workspace, &Local, &place.compiled.plans["local"]).unwrap();
     let (why, command) = reported().unwrap();
     assert_eq!(why, "the CA on local is signed with SHA1");
     assert!(

@@ -18,15 +18,15 @@ use crate::backend::shell::{FUNCTIONS, Shell};
 use crate::repo::workspace::Workspace;
 use crate::secrets::rotation::Store;
 use crate::secrets::store::parse;
-use crate::secrets::{EditPolicy, MissingPolicy, Scope, unfinished, update};
+use crate::secrets::{EditPolicy, MissingPolicy, Scope, unfinished_changes, update};
 
 const APP: &str = "NATS_APP_PASSWORD";
 /// The store of `local`.
-const OWN: &str = "local/secrets/.env";
+const LOCAL_STORE: &str = "local/secrets/.env";
 
 /// Programs that write down each line that changes something, with its input. A line that contains
 /// `$fails` fails. With a file `conflict`, the next start of a container fails.
-const PROGRAMS: &str = r#"
+const MOCK_PROGRAMS: &str = r#"
 did() {
     case $1 in
         *" ps "*) echo "${1##* }:running::0" ;;
@@ -92,7 +92,7 @@ struct Fixture {
     workspace: Workspace,
     compiled: &'static Compiled,
     /// A line that contains this fails.
-    fails: &'static str,
+    failing_pattern: &'static str,
     /// How a member is that is not well.
     unhealthy: Mutex<(&'static str, &'static str)>,
     /// What hosts have in the place of their secrets, if it is not what this machine has for them.
@@ -128,7 +128,7 @@ impl Fixture {
             _directory: directory,
             workspace: Workspace::new(spec, Some(generated)).unwrap(),
             compiled,
-            fails: "nothing",
+            failing_pattern: "nothing",
             unhealthy: Mutex::new(("nobody", "")),
             secrets: None,
             folder: "/opt/lurus/shop",
@@ -147,7 +147,7 @@ impl Fixture {
                 workspace,
                 compiled,
                 scope,
-                MissingPolicy::Named,
+                MissingPolicy::Report,
                 EditPolicy::Refused,
             )
             .map(drop)
@@ -167,7 +167,7 @@ impl Fixture {
     ) -> Result<(), Failure> {
         let _ = fs::remove_file(self.root().join("log"));
         let names: Vec<String> = names.iter().map(ToString::to_string).collect();
-        let prelude = format!("{FUNCTIONS}fails='{}'{PROGRAMS}", self.fails);
+        let prelude = format!("{FUNCTIONS}fails='{}'{MOCK_PROGRAMS}", self.failing_pattern);
         let shell = Shell {
             advisor: Default::default(),
             folder: self.root(),
@@ -179,7 +179,7 @@ impl Fixture {
             on,
             outage: Outage::default(),
             shell: &shell,
-            ask: &|line| self.answer(line),
+            run_query: &|line| self.answer(line),
             simulator: None,
         };
         let run = prepare(&rotation, &names)?;
@@ -195,7 +195,7 @@ impl Fixture {
     }
 
     /// The lines that were run, each with its input.
-    fn lines(&self) -> Vec<(String, String)> {
+    fn executed_lines(&self) -> Vec<(String, String)> {
         let log = fs::read_to_string(self.root().join("log")).unwrap_or_default();
         let lines = log.lines().filter_map(|line| line.split_once('\t'));
         let lines = lines.map(|(line, input)| (line.to_owned(), input.to_owned()));
@@ -222,10 +222,10 @@ impl Fixture {
             let asks = line.contains(" get ") && !line.contains("get secret");
             return Ok(if asks { PODS } else { "" }.to_owned());
         }
-        let ill = *self.unhealthy.lock().unwrap();
+        let unhealthy = *self.unhealthy.lock().unwrap();
         let members = ["nats-1", "nats-2", "nats-3", "web-1"].map(|name| {
-            let state = match ill {
-                (ill, state) if ill == name => state,
+            let state = match unhealthy {
+                (unhealthy, state) if unhealthy == name => state,
                 _ => "running\tUp 5 minutes (healthy)",
             };
             format!("id\t{name}\t{state}\timage\tdigest\t\n")
@@ -263,8 +263,8 @@ impl Fixture {
     }
 
     /// The last words of the lines that were run.
-    fn ends(&self) -> Vec<String> {
-        let lines = self.lines().into_iter();
+    fn line_endings(&self) -> Vec<String> {
+        let lines = self.executed_lines().into_iter();
         let ends = lines.filter_map(|(line, _)| Some(line.rsplit_once(' ')?.1.to_owned()));
         ends.collect()
     }
@@ -281,18 +281,24 @@ impl Fixture {
 #[test]
 fn members_change_in_the_order_of_the_product() {
     let place = Fixture::new();
-    let (old, production) = (place.value(OWN), [".env", "hosts/node-1/.env"]);
+    let (old, production) = (place.value(LOCAL_STORE), [".env", "hosts/node-1/.env"]);
     let before = production.map(|path| place.read(path));
     place.rotate(&["nats-app-password"], On::Local).unwrap();
-    assert_eq!(place.ends(), ["nats-1", "web-1", "nats-2", "nats-3"]);
-    let new = place.value(OWN);
+    assert_eq!(
+        place.line_endings(),
+        ["nats-1", "web-1", "nats-2", "nats-3"]
+    );
+    let new = place.value(LOCAL_STORE);
     assert_ne!(new, old);
     assert_eq!(place.value("local/.env"), new);
-    assert!(!place.read(OWN).contains(&old));
+    assert!(!place.read(LOCAL_STORE).contains(&old));
     assert_eq!(production.map(|path| place.read(path)), before);
-    let local = [OWN, "local/.env"].map(|path| place.read(path));
+    let local = [LOCAL_STORE, "local/.env"].map(|path| place.read(path));
     place.rotate(&[APP], On::Hosts).unwrap();
-    assert_eq!([OWN, "local/.env"].map(|path| place.read(path)), local);
+    assert_eq!(
+        [LOCAL_STORE, "local/.env"].map(|path| place.read(path)),
+        local
+    );
 }
 
 #[test]
@@ -302,25 +308,25 @@ fn a_member_restarts_once_for_several_secrets() {
     place.rotate(&names, On::Local).unwrap();
     let told = "/etc/nats/route.sh";
     let expected = [told, told, told, "nats-1", "web-1", "nats-2", "nats-3"];
-    assert_eq!(place.ends(), expected);
+    assert_eq!(place.line_endings(), expected);
 }
 
 #[test]
 fn an_interrupted_change_goes_on_with_the_same_value() {
     let mut place = Fixture::new();
-    let old = place.value(OWN);
-    place.fails = "nats-2";
+    let old = place.value(LOCAL_STORE);
+    place.failing_pattern = "nats-2";
     let Err(Failure::Machine(why)) = place.rotate(&[APP], On::Local) else {
         panic!("nats-2 has failed");
     };
     assert!(why.contains("for new secrets: no room left"), "{why}");
     let goes_on = "run `cargo xtask secrets rotate shop --on local` to resume";
     assert!(why.contains(goes_on), "{why}");
-    let (store, new) = (place.read(OWN), place.value(OWN));
+    let (store, new) = (place.read(LOCAL_STORE), place.value(LOCAL_STORE));
     assert!(store.contains(&format!(
         "`cargo xtask secrets rotate shop --on local` has ended: {APP}={old}"
     )));
-    let named = unfinished(&place.workspace, place.compiled, Scope::Local).unwrap();
+    let named = unfinished_changes(&place.workspace, place.compiled, Scope::Local).unwrap();
     assert_eq!(named[APP], "cargo xtask secrets rotate shop --on local");
     // Nothing else starts in between.
     let Err(Failure::Machine(why)) = place.update() else {
@@ -330,14 +336,14 @@ fn an_interrupted_change_goes_on_with_the_same_value() {
         why.contains("`cargo xtask secrets rotate shop --on local`"),
         "{why}"
     );
-    let production = unfinished(&place.workspace, place.compiled, Scope::Deployed);
+    let production = unfinished_changes(&place.workspace, place.compiled, Scope::Deployed);
     assert!(production.unwrap().is_empty());
 
-    place.fails = "nothing";
+    place.failing_pattern = "nothing";
     place.rotate(&[], On::Local).unwrap();
-    assert_eq!(place.ends(), ["nats-2", "nats-3"]);
-    assert_eq!(place.value(OWN), new);
-    assert!(!place.read(OWN).contains(&old));
+    assert_eq!(place.line_endings(), ["nats-2", "nats-3"]);
+    assert_eq!(place.value(LOCAL_STORE), new);
+    assert!(!place.read(LOCAL_STORE).contains(&old));
 }
 
 /// The same steps lead back.
@@ -346,35 +352,39 @@ fn exchanged_values_undo_a_change() {
     const ROUTE: &str = "NATS_ROUTE_PASSWORD";
     let mut place = Fixture::new();
     let value = |place: &Fixture, path: &str| parse(&place.read(path)).0[ROUTE].0.clone();
-    let old = value(&place, OWN);
-    place.fails = "--no-deps nats-2";
+    let old = value(&place, LOCAL_STORE);
+    place.failing_pattern = "--no-deps nats-2";
     assert!(place.rotate(&[ROUTE], On::Local).is_err());
-    let new = value(&place, OWN);
-    let text = place.read(OWN).replace(&old, "<old>");
+    let new = value(&place, LOCAL_STORE);
+    let text = place.read(LOCAL_STORE).replace(&old, "<old>");
     let text = text.replace(&new, &old).replace("<old>", &new);
-    fs::write(place.workspace.generated.join("shop").join(OWN), text).unwrap();
+    fs::write(
+        place.workspace.generated.join("shop").join(LOCAL_STORE),
+        text,
+    )
+    .unwrap();
 
-    place.fails = "nothing";
+    place.failing_pattern = "nothing";
     place.rotate(&[], On::Local).unwrap();
-    assert_eq!(place.lines()[0].1, format!("{old} {new}"));
-    assert_eq!(value(&place, OWN), old);
+    assert_eq!(place.executed_lines()[0].1, format!("{old} {new}"));
+    assert_eq!(value(&place, LOCAL_STORE), old);
     assert_eq!(value(&place, "local/.env"), old);
 }
 
 #[test]
 fn a_third_value_is_refused_while_members_have_two() {
     let mut place = Fixture::new();
-    place.fails = "nats-2";
+    place.failing_pattern = "nats-2";
     assert!(place.rotate(&[APP], On::Local).is_err());
-    let (store, new) = (place.read(OWN), place.value(OWN));
-    let path = place.workspace.generated.join("shop").join(OWN);
+    let (store, new) = (place.read(LOCAL_STORE), place.value(LOCAL_STORE));
+    let path = place.workspace.generated.join("shop").join(LOCAL_STORE);
     fs::write(&path, store.replace(&new, "a-password-of-my-own")).unwrap();
-    place.fails = "nothing";
+    place.failing_pattern = "nothing";
     let Err(Failure::Machine(why)) = place.rotate(&[], On::Local) else {
         panic!("some members would know neither of the two that they are told");
     };
     assert!(why.contains("was edited during its rotation"), "{why}");
-    assert!(place.ends().is_empty());
+    assert!(place.line_endings().is_empty());
     fs::write(&path, store).unwrap();
     place.rotate(&[], On::Local).unwrap();
 }
@@ -383,24 +393,24 @@ fn a_third_value_is_refused_while_members_have_two() {
 #[test]
 fn a_continued_change_starts_stopped_members() {
     let mut place = Fixture::new();
-    place.fails = "up -d";
+    place.failing_pattern = "up -d";
     assert!(place.rotate(&["NATS_ROUTE_PASSWORD"], On::Local).is_err());
-    place.fails = "nothing";
+    place.failing_pattern = "nothing";
     place.set_unhealthy("nats-1", "created\tCreated");
     place.rotate(&[], On::Local).unwrap();
-    assert_eq!(place.ends()[..2], ["nats-1", "/etc/nats/route.sh"]);
+    assert_eq!(place.line_endings()[..2], ["nats-1", "/etc/nats/route.sh"]);
 }
 
 /// Compose was interrupted while it recreated a container, which had both its names then.
 #[test]
 fn a_continued_change_recreates_what_was_half_recreated() {
     let mut place = Fixture::new();
-    place.fails = "nats-2";
+    place.failing_pattern = "nats-2";
     assert!(place.rotate(&[APP], On::Local).is_err());
-    place.fails = "nothing";
+    place.failing_pattern = "nothing";
     fs::write(place.root().join("conflict"), "").unwrap();
     place.rotate(&[], On::Local).unwrap();
-    assert_eq!(place.ends(), ["nats-2", "nats-2", "nats-3"]);
+    assert_eq!(place.line_endings(), ["nats-2", "nats-2", "nats-3"]);
 }
 
 /// All values are in one object, and each that is given later makes it newer than the pods that have theirs.
@@ -408,14 +418,14 @@ fn a_continued_change_recreates_what_was_half_recreated() {
 fn a_continued_change_leaves_pods_alone_that_have_their_values() {
     let mut place = Fixture::in_pods();
     let restarted = |place: &Fixture| {
-        let ends = place.ends().into_iter();
+        let ends = place.line_endings().into_iter();
         ends.filter(|end| end.starts_with("nats-") || end.starts_with("web-"))
             .collect::<Vec<_>>()
     };
-    place.fails = "restart nats-3";
+    place.failing_pattern = "restart nats-3";
     assert!(place.rotate(&[], On::K3s).is_err());
     assert_eq!(restarted(&place), ["nats-1", "web-1", "nats-2", "nats-3"]);
-    place.fails = "nothing";
+    place.failing_pattern = "nothing";
     place.rotate(&[], On::K3s).unwrap();
     assert_eq!(restarted(&place), ["nats-3"]);
     assert!(!place.read(".env").contains("have the new value"));
@@ -444,14 +454,17 @@ fn two_runs_do_not_work_at_the_same_time() {
 #[test]
 fn a_refused_question_fails_and_changes_no_more_than_a_plan() {
     let place = Fixture::new();
-    let store = place.read(OWN);
+    let store = place.read(LOCAL_STORE);
     let declined = Failure::Machine("nothing was changed".to_owned());
     assert_eq!(
         place.rotate_if(&[APP], On::Local, &|| Err(declined.clone())),
         Err(declined)
     );
     place.rotate_if(&[APP], On::Local, &|| Ok(false)).unwrap();
-    assert_eq!((place.read(OWN), place.ends().len()), (store, 0));
+    assert_eq!(
+        (place.read(LOCAL_STORE), place.line_endings().len()),
+        (store, 0)
+    );
 }
 
 #[test]
@@ -488,7 +501,10 @@ fn a_change_ends_when_its_secret_is_not_described_any_more() {
         let Err(Failure::Machine(why)) = place.rotate(&[], On::Hosts) else {
             panic!("nobody there has this secret");
         };
-        assert!(why.contains(name) && place.ends().is_empty(), "{why}");
+        assert!(
+            why.contains(name) && place.line_endings().is_empty(),
+            "{why}"
+        );
         place.update().unwrap();
     }
 }
@@ -496,13 +512,19 @@ fn a_change_ends_when_its_secret_is_not_described_any_more() {
 #[test]
 fn a_store_that_was_edited_during_the_question_is_left_alone() {
     let place = Fixture::new();
-    let text = place.read(OWN) + "# mine\n";
+    let text = place.read(LOCAL_STORE) + "# mine\n";
     let edit = || -> Result<bool, Failure> {
-        fs::write(place.workspace.generated.join("shop").join(OWN), &text)?;
+        fs::write(
+            place.workspace.generated.join("shop").join(LOCAL_STORE),
+            &text,
+        )?;
         Ok(true)
     };
     assert!(place.rotate_if(&[APP], On::Local, &edit).is_err());
-    assert_eq!((place.read(OWN), place.ends().len()), (text, 0));
+    assert_eq!(
+        (place.read(LOCAL_STORE), place.line_endings().len()),
+        (text, 0)
+    );
 }
 
 #[test]
@@ -519,13 +541,13 @@ fn a_host_with_other_secrets_is_brought_up_to_date_first() {
 #[test]
 fn a_continued_change_starts_a_stopped_member_on_its_host_as_root() {
     let mut place = Fixture::new();
-    place.fails = "nats-2 sh";
+    place.failing_pattern = "nats-2 sh";
     let names = ["NATS_ROUTE_PASSWORD"];
     place.rotate(&names, On::Hosts).unwrap_err();
-    place.fails = "nothing";
+    place.failing_pattern = "nothing";
     place.set_unhealthy("nats-1", "created\tCreated");
     place.rotate(&names, On::Hosts).unwrap();
-    let (started, _) = &place.lines()[1];
+    let (started, _) = &place.executed_lines()[1];
     assert!(
         started.starts_with("ssh node-1 sudo docker ") && started.ends_with("--no-deps nats-1"),
         "{started}"
@@ -539,7 +561,7 @@ fn a_rotation_on_hosts_holds_their_lock_and_checks_between_two_members() {
     fs::write(place.root().join("locked"), "ada on laptop (process 1)").unwrap();
     let why = format!("{:?}", place.rotate(&[APP], On::Hosts).unwrap_err());
     assert!(why.contains("node-1 is locked by ada"), "{why}");
-    assert_eq!((place.read(".env"), place.ends().len()), (store, 0));
+    assert_eq!((place.read(".env"), place.line_endings().len()), (store, 0));
 
     for file in ["locked", "guards"] {
         fs::remove_file(place.root().join(file)).unwrap();
@@ -568,7 +590,7 @@ fn files_in_a_home_folder_are_moved_by_a_rollout_first() {
     let store = place.read(".env");
     let why = format!("{:?}", place.rotate(&[APP], On::Hosts).unwrap_err());
     assert!(why.contains("run `cargo xtask rollout shop`"), "{why}");
-    assert_eq!((place.read(".env"), place.ends().len()), (store, 0));
+    assert_eq!((place.read(".env"), place.line_endings().len()), (store, 0));
 }
 
 /// The host would get every other value of this clone too.
@@ -578,7 +600,7 @@ fn a_clone_without_copies_for_hosts_changes_nothing_there() {
     fs::remove_dir_all(place.workspace.generated.join("shop/hosts")).unwrap();
     let why = format!("{:?}", place.rotate(&[APP], On::Hosts).unwrap_err());
     assert!(why.contains("`cargo xtask secrets fetch shop`"), "{why}");
-    assert_eq!(place.ends().len(), 0);
+    assert_eq!(place.line_endings().len(), 0);
 }
 
 #[test]
@@ -588,7 +610,7 @@ fn values_are_in_the_input_and_in_no_line() {
     let old = route(place.read(".env"));
     place.rotate(&["NATS_ROUTE_PASSWORD"], On::Hosts).unwrap();
     let new = route(place.read(".env"));
-    let lines = place.lines();
+    let lines = place.executed_lines();
     let told: Vec<_> = lines
         .iter()
         .filter(|(line, input)| !input.is_empty() && !line.contains("-xf"))
@@ -623,7 +645,7 @@ fn values_are_in_the_input_and_in_no_line() {
 #[test]
 fn a_value_in_the_output_of_a_member_is_not_shown() {
     let mut place = Fixture::new();
-    place.fails = "route.sh";
+    place.failing_pattern = "route.sh";
     let Err(Failure::Machine(why)) = place.rotate(&["NATS_ROUTE_PASSWORD"], On::Local) else {
         panic!("nats-1 has failed");
     };
@@ -633,12 +655,18 @@ fn a_value_in_the_output_of_a_member_is_not_shown() {
 #[test]
 fn a_value_written_by_hand_is_rolled_out() {
     let place = Fixture::new();
-    let old = place.value(OWN);
-    let text = place.read(OWN).replace(&old, "a-password-of-my-own");
-    fs::write(place.workspace.generated.join("shop").join(OWN), text).unwrap();
+    let old = place.value(LOCAL_STORE);
+    let text = place
+        .read(LOCAL_STORE)
+        .replace(&old, "a-password-of-my-own");
+    fs::write(
+        place.workspace.generated.join("shop").join(LOCAL_STORE),
+        text,
+    )
+    .unwrap();
     assert!(place.update().is_err());
     place.rotate(&[APP], On::Local).unwrap();
-    for path in [OWN, "local/.env"] {
+    for path in [LOCAL_STORE, "local/.env"] {
         assert_eq!(place.value(path), "a-password-of-my-own");
     }
 }
@@ -646,16 +674,19 @@ fn a_value_written_by_hand_is_rolled_out() {
 #[test]
 fn a_member_that_is_down_is_a_refusal_before_anything_changes() {
     let place = Fixture::new();
-    let store = place.read(OWN);
+    let store = place.read(LOCAL_STORE);
     place.set_unhealthy("nats-3", "exited\tExited (1) now");
     let Err(Failure::Machine(why)) = place.rotate(&[APP], On::Local) else {
         panic!("nats-3 is down");
     };
     assert!(why.contains("nats-3 is not ready: exited with 1"), "{why}");
-    assert_eq!((place.read(OWN), place.ends().len()), (store, 0));
+    assert_eq!(
+        (place.read(LOCAL_STORE), place.line_endings().len()),
+        (store, 0)
+    );
     // A secret that nats-3 does not read can change.
     place.rotate(&["web-session"], On::Local).unwrap();
-    assert_eq!(place.ends(), ["web-1"]);
+    assert_eq!(place.line_endings(), ["web-1"]);
 }
 
 #[test]
@@ -671,7 +702,7 @@ fn a_name_that_is_not_known_is_compared_with_the_others() {
 fn a_local_rotation_that_an_earlier_release_began_is_resumed() {
     let place = Fixture::new();
     let folder = place.workspace.generated.join("shop");
-    fs::remove_file(folder.join(OWN)).unwrap();
+    fs::remove_file(folder.join(LOCAL_STORE)).unwrap();
     let (old, new) = (place.value("local/.env"), "the-new-local-password");
     let begun = format!(
         "{new}\n# Old value, needed until \
@@ -680,7 +711,10 @@ fn a_local_rotation_that_an_earlier_release_began_is_resumed() {
     let text = place.read(".env").replace(&place.value(".env"), &begun);
     fs::write(folder.join(".env"), text).unwrap();
     place.rotate(&[], On::Local).unwrap();
-    assert_eq!(place.ends(), ["nats-1", "web-1", "nats-2", "nats-3"]);
+    assert_eq!(
+        place.line_endings(),
+        ["nats-1", "web-1", "nats-2", "nats-3"]
+    );
     assert_eq!(place.value("local/.env"), new);
     place.update().unwrap();
     assert_ne!(place.value("hosts/node-1/.env"), new);
@@ -690,8 +724,8 @@ fn a_local_rotation_that_an_earlier_release_began_is_resumed() {
 #[test]
 fn a_rotation_that_a_release_left_half_way_is_finished() {
     for (on, flag, store, copies) in [
-        (On::Local, "", OWN, vec!["local"]),
-        (On::Local, " --on local", OWN, vec!["local"]),
+        (On::Local, "", LOCAL_STORE, vec!["local"]),
+        (On::Local, " --on local", LOCAL_STORE, vec!["local"]),
         (
             On::Hosts,
             " --on hosts",
@@ -715,7 +749,7 @@ fn a_rotation_that_a_release_left_half_way_is_finished() {
             fs::write(folder.join(&copy), place.read(&copy).replace(&old, new)).unwrap();
         }
         place.rotate(&[], on).unwrap();
-        let lines = place.lines();
+        let lines = place.executed_lines();
         let recreated = lines
             .iter()
             .filter_map(|(line, _)| Some(line.split_once("--no-deps ")?.1));

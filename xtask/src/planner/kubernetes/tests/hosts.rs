@@ -26,7 +26,7 @@ struct Site {
     compiled: &'static Compiled,
     hosts: BTreeMap<String, HostFacts>,
     cluster: Cluster,
-    due: BTreeMap<String, String>,
+    pending_restarts: BTreeMap<String, String>,
 }
 
 impl Site {
@@ -36,16 +36,16 @@ impl Site {
             compiled: minimal(),
             hosts: hosts.into(),
             cluster: Cluster::default(),
-            due: BTreeMap::new(),
+            pending_restarts: BTreeMap::new(),
         }
     }
 
     fn started() -> Self {
         let mut site = Self::fresh();
-        site.note(&site.set_up());
+        site.record_markers(&site.set_up());
         let release = K3s::release(site.plan());
         for node in K3s::nodes(site.plan()) {
-            site.host(&node.host).k3s = format!("k3s version {release} (0)");
+            site.host(&node.host).k3s_version = format!("k3s version {release} (0)");
             let joined = JoinedNode {
                 address: node.address.to_string(),
                 is_server: true,
@@ -70,14 +70,14 @@ impl Site {
     }
 
     /// Gives the hosts what these stages note.
-    fn note(&mut self, done: &[Stage]) {
+    fn record_markers(&mut self, done: &[Stage]) {
         let lines = lines(done);
         for (host, facts) in &mut self.hosts {
             let start = format!("ssh {host} 'mkdir");
             let own = lines.lines().filter(|line| line.starts_with(&start));
             let notes = own.filter_map(|line| line.rsplit_once("touch "));
             let notes = notes.map(|(_, note)| note.replace('\'', ""));
-            facts.done.extend(notes);
+            facts.k3s_done_steps.extend(notes);
         }
     }
 
@@ -91,7 +91,7 @@ impl Site {
             plan: self.plan(),
             hosts: &self.hosts,
             cluster: &self.cluster,
-            due: &self.due,
+            pending_restarts: &self.pending_restarts,
         };
         let set_up = nodes.set_up(survey);
         [set_up.stages, set_up.firewalls].concat()
@@ -120,8 +120,8 @@ fn hosts_are_set_up_once_and_restart_only_for_their_own_change() {
 
     let mut site = Site::started();
     assert_eq!(ids(&site.set_up()), [""; 0]);
-    site.host("node-2").k3s = "k3s version v1.35.1+k3s1 (0)".to_owned();
-    let done = &mut site.host("node-3").done;
+    site.host("node-2").k3s_version = "k3s version v1.35.1+k3s1 (0)".to_owned();
+    let done = &mut site.host("node-3").k3s_done_steps;
     done.retain(|note| !note.starts_with("filter."));
     let found = ids(&site.set_up());
     assert_eq!(found[2], "node-firewall/node-3");
@@ -131,7 +131,7 @@ fn hosts_are_set_up_once_and_restart_only_for_their_own_change() {
 #[test]
 fn a_server_that_is_down_restarts_first_and_needs_no_internet() {
     let mut site = Site::started();
-    site.due = ["node-1", "node-3"]
+    site.pending_restarts = ["node-1", "node-3"]
         .map(|host| (host.to_owned(), "to renew".to_owned()))
         .into();
     site.node("node-3").is_ready = false;
@@ -143,7 +143,7 @@ fn a_server_that_is_down_restarts_first_and_needs_no_internet() {
 #[test]
 fn the_next_host_restarts_once_the_pods_of_this_one_are_ready_again() {
     let mut site = Site::started();
-    site.due = ["node-1", "node-2"]
+    site.pending_restarts = ["node-1", "node-2"]
         .map(|host| (host.to_owned(), "to renew".to_owned()))
         .into();
     let pod = |name: &str, host: &str, owner: &str, ready: &str| {
@@ -206,7 +206,7 @@ fn what_nodes_would_not_survive_is_refused() {
     let found = |change: &dyn Fn(&mut Site), leaving: &[String]| {
         let mut site = Site::started();
         change(&mut site);
-        let mut found = kubernetes::of_nodes(site.plan(), &site.hosts, &site.cluster, leaving);
+        let mut found = kubernetes::node_refusals(site.plan(), &site.hosts, &site.cluster, leaving);
         let strangers = kubernetes::unknown_nodes(&site.hosts, &site.cluster, leaving);
         found.extend(strangers.iter().map(ToString::to_string));
         found.join("\n")
@@ -216,7 +216,9 @@ fn what_nodes_would_not_survive_is_refused() {
         assert!(found.contains(expected), "{found}");
     };
     let runs = |release: &'static str| {
-        move |site: &mut Site| site.host("node-2").k3s = format!("k3s version {release} (0)")
+        move |site: &mut Site| {
+            site.host("node-2").k3s_version = format!("k3s version {release} (0)")
+        }
     };
     assert_eq!(found(&|_| (), &[]), "");
     assert_eq!(found(&runs("v1.35.1+k3s1"), &[]), "");
@@ -250,15 +252,18 @@ fn what_nodes_would_not_survive_is_refused() {
 fn what_data_would_not_survive_is_refused() {
     let site = Site::started();
     let mut survey = running(site.plan());
-    assert_eq!(kubernetes::of_data(site.plan(), &survey), [""; 0]);
+    assert_eq!(
+        kubernetes::undescribed_stores(site.plan(), &survey),
+        [""; 0]
+    );
     object(&mut survey, "Pod", "redis-2")["spec"]["containers"][0]["image"] = json!("redis:99.0");
     survey.live_objects.push(json!({
         "metadata": {"name": "orders", "labels": {"app.kubernetes.io/managed-by": "lurus"}},
         "spec": {"volumeClaimTemplates": [{}]},
     }));
-    let found = kubernetes::of_data(site.plan(), &survey);
+    let found = kubernetes::undescribed_stores(site.plan(), &survey);
     assert!(found[0].starts_with("orders has data"), "{found:?}");
-    let found = kubernetes::dangers(site.compiled, site.plan(), &survey);
+    let found = kubernetes::data_dangers(site.compiled, site.plan(), &survey);
     assert_eq!(found.len(), 1, "{found:?}");
     assert!(found[0].text.starts_with("image redis redis:99.0 → "));
     assert!(found[0].obstacle.is_some());
@@ -302,7 +307,7 @@ fn an_image_is_built_once_and_copied_again_only_for_another_dockerfile() {
     };
     let first = site.images(&plan);
     assert_eq!(count(&first), [1, 3, 3]);
-    site.note(&first);
+    site.record_markers(&first);
     for facts in site.hosts.values_mut() {
         facts.images.push(image.clone());
     }
@@ -328,7 +333,7 @@ fn every_host_gets_the_images_of_tasks() {
 #[test]
 fn a_token_is_the_servers_or_new_and_never_a_greeting() {
     let site = Site::fresh();
-    let line = K3s::token(site.plan(), &K3s::nodes(site.plan())[0]);
+    let line = K3s::write_token_command(site.plan(), &K3s::nodes(site.plan())[0]);
     let token = |ssh: &str| {
         let root = tempfile::tempdir().unwrap();
         fs::write(root.path().join("token"), "of another cluster\n").unwrap();

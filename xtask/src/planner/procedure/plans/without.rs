@@ -73,8 +73,8 @@ fn without_node_1(describe: impl FnOnce(&mut Cluster)) -> String {
     }
     let journals = Journals {
         hosts: HOSTS[1..].iter().map(ToString::to_string).collect(),
-        absent: vec![("node-1".to_owned(), "node-1 does not answer".to_owned())],
-        deployed: HOSTS.map(str::to_owned).into(),
+        absent_hosts: vec![("node-1".to_owned(), "node-1 does not answer".to_owned())],
+        deployed_hosts: HOSTS.map(str::to_owned).into(),
         ..Journals::default()
     };
     let without = ["node-1".to_owned()];
@@ -88,8 +88,8 @@ fn without_node_1(describe: impl FnOnce(&mut Cluster)) -> String {
             id: String::new(),
             title: String::new(),
             command: "",
-            without: Some(&without),
-            file: Some("FILE".into()),
+            down_hosts: Some(&without),
+            stream_file: Some("FILE".into()),
         };
         let outcome = match procedure.start(Values::new(), String::new()) {
             Ok(_) => "begins".to_owned(),

@@ -2,7 +2,7 @@ use super::*;
 use crate::fixture::template::{TEMPLATE, WITH_CACHE_BACKUPS};
 
 /// The journals of `restore shop pg` as 0.4.0 and 0.5.0 wrote them.
-fn released() -> [Journal; 2] {
+fn released_journals() -> [Journal; 2] {
     [
         include_str!("../../../../../tests/releases/87ff35ca/state/procedure"),
         include_str!("../../../../../tests/releases/23861955/state/procedure"),
@@ -19,11 +19,13 @@ fn reworded(automation: &Automation) -> Automation {
 }
 
 /// The IDs of the steps that are left, after every title has changed.
-fn resumed(plan: &Plan, journal: &Journal) -> Option<String> {
+fn remaining_step_ids(plan: &Plan, journal: &Journal) -> Option<String> {
     let mut all = plan.automations();
-    let fitted = all.find_map(|(_, automation)| match_journal(&reworded(automation), journal))?;
-    let left = records(plan, &fitted).split_off(journal.done).into_iter();
-    Some(Vec::from_iter(left.map(|step| step.id.replace(":pg", ""))).join(" "))
+    let matched = all.find_map(|(_, automation)| match_journal(&reworded(automation), journal))?;
+    let remaining = step_records(plan, &matched)
+        .split_off(journal.done)
+        .into_iter();
+    Some(Vec::from_iter(remaining.map(|step| step.id.replace(":pg", ""))).join(" "))
 }
 
 #[test]
@@ -33,7 +35,7 @@ fn every_procedure_resumes_with_other_titles() {
         let steps = automation.steps[first_step(automation)..].iter();
         let journal = Journal {
             steps: steps.map(label).collect(),
-            records: records(plan, automation),
+            records: step_records(plan, automation),
             ..Journal::default()
         };
         let today = reworded(automation);
@@ -49,9 +51,9 @@ fn a_restore_of_an_earlier_release_goes_on_in_its_own_order() {
         "healthy restart-clients",
         "restart-clients healthy clean-up",
     ];
-    for (mut journal, end) in released().into_iter().zip(ends) {
+    for (mut journal, end) in released_journals().into_iter().zip(ends) {
         assert_eq!(
-            resumed(plan, &journal).unwrap(),
+            remaining_step_ids(plan, &journal).unwrap(),
             format!("{both} {end} new-backup")
         );
         let mut all = plan.automations();
@@ -64,7 +66,11 @@ fn a_restore_of_an_earlier_release_goes_on_in_its_own_order() {
             "nothing has stopped the services"
         );
         journal.steps.retain(|title| !title.starts_with("stop"));
-        assert_eq!(resumed(plan, &journal), None, "nothing would stop pg");
+        assert_eq!(
+            remaining_step_ids(plan, &journal),
+            None,
+            "nothing would stop pg"
+        );
     }
 }
 
@@ -104,9 +110,13 @@ fn a_citus_restore_of_an_earlier_release_goes_on() {
     );
     let plan = &lurus_spec::compile(&cluster).unwrap().plans["hosts"];
 
-    let [mut journal, _] = released();
+    let [mut journal, _] = released_journals();
     journal.steps.retain(|step| !step.contains("the services"));
-    assert!(resumed(plan, &journal).unwrap().starts_with("overwrite"));
+    assert!(
+        remaining_step_ids(plan, &journal)
+            .unwrap()
+            .starts_with("overwrite")
+    );
 }
 
 #[test]
@@ -129,7 +139,7 @@ fn members_are_unfit_from_the_stop_to_the_last_overwrite() {
             leaves_members_inconsistent(plan, &journal)
         }))
     };
-    let [mut journal, _] = released();
+    let [mut journal, _] = released_journals();
     assert_eq!(unfit(journal.clone()), [1, 2, 3, 4, 5, 6]);
 
     let mut all = plan.automations();
@@ -138,11 +148,11 @@ fn members_are_unfit_from_the_stop_to_the_last_overwrite() {
     assert_eq!(unfit(journal.clone()), Vec::from_iter(0..10));
 
     // The recorded effects decide, although this checkout has none of the steps.
-    journal.records = records(plan, &restore.unwrap());
+    journal.records = step_records(plan, &restore.unwrap());
     journal.records.iter_mut().for_each(|step| step.id.clear());
     assert_eq!(unfit(journal), [1, 2, 3, 4, 5, 6]);
 
-    let [mut swap, _] = released();
+    let [mut swap, _] = released_journals();
     swap.steps = vec!["swap the rows in; writes to the table wait".to_owned()];
     assert!(!unfit(swap).contains(&0));
 }

@@ -3,7 +3,7 @@
 use lurus_spec::literal::Name;
 use lurus_spec::plan::{Content, Issuer, Plan};
 use lurus_spec::targets::Target as _;
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
 use super::Builder;
 use crate::changes::phases::{Update, UpdateStep};
@@ -33,7 +33,7 @@ impl Builder<'_> {
             let peers = workload.members.iter().filter(|peer| {
                 let facts = self.hosts.get(peer.host.as_str());
                 facts.is_none_or(|host_facts| !host_facts.containers.is_empty())
-                    && !self.planner.without.contains(&peer.host.to_string())
+                    && !self.planner.down_hosts.contains(&peer.host.to_string())
             });
             let mut sources = Vec::from_iter(peers.map(|peer| peer.host.as_str()));
             sources.sort_by_key(|host| *host != member.host.as_str());
@@ -46,10 +46,9 @@ impl Builder<'_> {
             if sources.is_empty() {
                 continue;
             }
-            let lines = issuer
-                .certificates
-                .iter()
-                .map(|name| copy(plan, name, &sources, member.host.as_str(), "write"));
+            let lines = issuer.certificates.iter().map(|name| {
+                copy_certificate_command(plan, name, &sources, member.host.as_str(), "write")
+            });
             stage.steps.push(Step::new(
                 Action::SeedCertificates(member.host.to_string()),
                 self.runtime
@@ -64,7 +63,7 @@ impl Builder<'_> {
 
     /// Orders the certificates of the components that restart. A CA that refuses causes a warning, because the hosts keep trying.
     pub(in crate::planner::rollout) fn order_certificates(&mut self) {
-        let restarted = self.updated(Update::Restart);
+        let restarted = self.components_with_batch(Update::Restart);
         let steps = self.plan.members().filter_map(|(workload, member)| {
             let issuer = workload.internal.issuer.as_ref()?;
             let is_due = restarted.contains(&workload.component)
@@ -101,7 +100,8 @@ pub(crate) fn share_certificates(
             .iter()
             .flat_map(|issuer| &issuer.certificates)
         {
-            let is_valid = |host: &str| hosts[host].served.get(name.as_str()) == Some(&true);
+            let is_valid =
+                |host: &str| hosts[host].acme_certificates.get(name.as_str()) == Some(&true);
             for host in edges.clone().filter(|host| !is_valid(host)) {
                 let sources = Vec::from_iter(
                     edges
@@ -109,7 +109,8 @@ pub(crate) fn share_certificates(
                         .filter(|peer| *peer != host && (has_ordered || is_valid(peer))),
                 );
                 lines.extend(
-                    (!sources.is_empty()).then(|| copy(plan, name, &sources, host, "offer")),
+                    (!sources.is_empty())
+                        .then(|| copy_certificate_command(plan, name, &sources, host, "offer")),
                 );
             }
         }
@@ -118,7 +119,13 @@ pub(crate) fn share_certificates(
 }
 
 /// The line that passes the first valid certificate of `sources` to a word of `issued.sh` on a host.
-fn copy(plan: &Plan, name: &Name, sources: &[&str], to: &str, word: &str) -> String {
+fn copy_certificate_command(
+    plan: &Plan,
+    name: &Name,
+    sources: &[&str],
+    to: &str,
+    word: &str,
+) -> String {
     let folder = format!("{}/provided/{name}", Hosts::folder(plan));
     let on = |host, word| {
         Root(host).script(
@@ -128,5 +135,5 @@ fn copy(plan: &Plan, name: &Name, sources: &[&str], to: &str, word: &str) -> Str
     };
     let mut args = vec!["fed_by_first".to_owned(), on(to, word)];
     args.extend(sources.iter().map(|host| on(host, "read")));
-    quoted(&Vec::from_iter(args.iter().map(String::as_str)))
+    shell_line(&Vec::from_iter(args.iter().map(String::as_str)))
 }

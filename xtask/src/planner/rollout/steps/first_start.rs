@@ -10,7 +10,7 @@ use crate::changes::phases::UpdateStep;
 use crate::step::{Action, Stage, Step};
 
 /// How many components start together. sshd allows ten sessions on a connection.
-const AT_ONCE: usize = 6;
+const MAX_PARALLEL_STARTS: usize = 6;
 
 impl Builder<'_> {
     /// Whether no member exists anywhere, so that no client can notice a start.
@@ -31,11 +31,14 @@ impl Builder<'_> {
         });
         let install = Stage::of(install.collect());
         self.stages.push(install);
-        let mut waves = waves(&self.plan.order);
+        let mut waves = dependency_waves(&self.plan.order);
         for wave in &mut waves {
             wave.retain(|name| starts.iter().any(|start| start.component == *name));
         }
-        for wave in waves.iter().flat_map(|wave| wave.chunks(AT_ONCE)) {
+        for wave in waves
+            .iter()
+            .flat_map(|wave| wave.chunks(MAX_PARALLEL_STARTS))
+        {
             for component in wave {
                 self.migrate(component);
                 self.seed_certificates(component);
@@ -45,13 +48,13 @@ impl Builder<'_> {
                 for start in starts.iter().filter(|start| start.component == *component) {
                     self.add_batch(start);
                 }
-                let own = self
+                let component_stages = self
                     .stages
                     .drain(before..)
                     .filter(|stage| !stage.is_empty());
-                for (at, stage) in own.enumerate() {
+                for (at, stage) in component_stages.enumerate() {
                     match merged.get_mut(at) {
-                        Some(shared) => shared.join(stage),
+                        Some(shared) => shared.merge(stage),
                         None => merged.push(stage),
                     }
                 }
@@ -62,7 +65,7 @@ impl Builder<'_> {
 }
 
 /// The components in groups that need only earlier groups. One that watches others needs all that are before it and do not.
-fn waves(order: &[StartStep]) -> Vec<Vec<&Name>> {
+fn dependency_waves(order: &[StartStep]) -> Vec<Vec<&Name>> {
     let mut depths: Vec<usize> = Vec::new();
     let mut waves: BTreeMap<usize, Vec<&Name>> = BTreeMap::new();
     for step in order {
@@ -98,7 +101,7 @@ mod tests {
                 watches: line == "monitor",
             }
         });
-        let waves = waves(&order)
+        let waves = dependency_waves(&order)
             .into_iter()
             .map(|wave| Vec::from_iter(wave.into_iter().map(Name::as_str)).join(" "));
         assert_eq!(

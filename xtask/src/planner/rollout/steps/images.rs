@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lurus_spec::targets::hosts::{Hosts, quoted};
+use lurus_spec::targets::hosts::{Hosts, shell_line};
 
 use super::Builder;
 use crate::backend::image_check;
@@ -22,14 +22,14 @@ impl Builder<'_> {
     /// Brings the images of members that restart to the hosts that lack them: those that had Docker before, or the others. What
     /// has a Dockerfile is built on one host of each architecture, and the others get it from there:
     /// the same Dockerfile gives something else an hour later.
-    pub(in crate::planner::rollout) fn images(&mut self, had_engine: bool) {
+    pub(in crate::planner::rollout) fn distribute_images(&mut self, had_engine: bool) {
         // By host and image, one member that has it.
         let mut pulled: BTreeMap<&str, BTreeMap<String, &str>> = BTreeMap::new();
         let mut loaded: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
         let mut built: BTreeMap<(String, &str), BuiltImage<'_>> = BTreeMap::new();
         let mut starting: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for turn in self.batches() {
-            let rebuilds = turn.builds;
+            let rebuilds = turn.rebuilds_images;
             for (host, members) in &turn.hosts {
                 let facts = self.hosts.get(host.as_str()).copied();
                 if facts.is_some_and(|facts| facts.has_docker) != had_engine {
@@ -42,20 +42,20 @@ impl Builder<'_> {
                         continue;
                     };
                     let image = workload.image.to_string();
-                    if !rebuilds && facts.is_some_and(|facts| facts.has(&image)) {
+                    if !rebuilds && facts.is_some_and(|facts| facts.has_current_image(&image)) {
                         continue;
                     }
                     if let Some(saved) = self.planner.images.get(&image, architecture) {
-                        let line = quoted(&[
+                        let line = shell_line(&[
                             "loaded",
                             &image,
                             &saved.id,
                             saved.file.as_str(),
                             host,
-                            &self.note(host, &image),
+                            &self.record_image_command(host, &image),
                         ]);
                         loaded.entry(host).or_default().insert(line);
-                    } else if workload.to_build().is_some() {
+                    } else if workload.required_build().is_some() {
                         let built = built.entry((image, architecture)).or_default();
                         built.is_new |= rebuilds;
                         built.members.push((host, name));
@@ -74,7 +74,7 @@ impl Builder<'_> {
         let pulled = pulled.into_iter().map(|(host, members)| {
             Step::new(
                 Action::PullImages(host.to_string()),
-                vec![Hosts::images(
+                vec![Hosts::prepare_images(
                     self.plan,
                     host,
                     &Vec::from_iter(members.into_values()),
@@ -86,7 +86,7 @@ impl Builder<'_> {
         for ((image, architecture), BuiltImage { is_new, members }) in built {
             let mut hosts = self.hosts.iter();
             let owner = hosts.find(|(_, facts)| {
-                !is_new && facts.architecture() == architecture && facts.has(&image)
+                !is_new && facts.architecture() == architecture && facts.has_current_image(&image)
             });
             let source = match (owner, members.first()) {
                 (Some((host, _)), _) => *host,
@@ -94,11 +94,11 @@ impl Builder<'_> {
                     let (action, line) = match is_new {
                         true => (
                             Action::BuildImage(host.to_string(), image.clone()),
-                            Hosts::rebuild(self.plan, host, member),
+                            Hosts::rebuild_image(self.plan, host, member),
                         ),
                         false => (
                             Action::EnsureImage(host.to_string(), image.clone()),
-                            Hosts::images(self.plan, host, &[member]),
+                            Hosts::prepare_images(self.plan, host, &[member]),
                         ),
                     };
                     steps.push(Step::new(action, vec![line]));
@@ -111,12 +111,12 @@ impl Builder<'_> {
             copies.extend(others.map(|host| {
                 Step::new(
                     Action::CopyImage(image.clone(), source.to_string(), host.to_string()),
-                    vec![quoted(&[
+                    vec![shell_line(&[
                         "copied",
                         &image,
                         source,
                         host,
-                        &self.note(host, &image),
+                        &self.record_image_command(host, &image),
                     ])],
                 )
             }));
@@ -125,12 +125,12 @@ impl Builder<'_> {
         self.stages.push(Stage::of(copies));
         let checks = starting
             .iter()
-            .filter_map(|(host, members)| image_check::on_host(self.plan, host, members));
+            .filter_map(|(host, members)| image_check::host_step(self.plan, host, members));
         self.stages.push(Stage::of(checks.collect()));
     }
 
     /// The command that tells a host that a rollout has brought this image.
-    fn note(&self, host: &str, image: &str) -> String {
-        Hosts::roll(self.plan, host, &format!("note-image {image}"))
+    fn record_image_command(&self, host: &str, image: &str) -> String {
+        Hosts::run_rollout_step(self.plan, host, &format!("note-image {image}"))
     }
 }

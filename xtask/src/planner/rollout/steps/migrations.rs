@@ -13,12 +13,15 @@ use crate::planner::rollout::Planner;
 use crate::step::{Action, Stage};
 
 /// The migrations of the services whose instances all start, except on hosts that are down.
-pub(crate) fn due<'p>(planner: &Planner<'p>, batches: &[UpdateStep<'_>]) -> Migrations<'p> {
+pub(crate) fn pending_migrations<'p>(
+    planner: &Planner<'p>,
+    batches: &[UpdateStep<'_>],
+) -> Migrations<'p> {
     let starts = |member: &Member| {
         let mut members = batches.iter().flat_map(UpdateStep::members);
         members.any(|(_, name)| name == member.name.as_str())
     };
-    Migrations::due(planner.plan, |workload| {
+    Migrations::find_pending(planner.plan, |workload| {
         let mut members = workload.members.iter();
         !planner.skips_migrations && members.all(|one| starts(one) || planner.is_skipped(one))
     })
@@ -28,7 +31,7 @@ impl Builder<'_> {
     /// Runs the migrations that a component waits for, each on the first host of its service.
     pub(super) fn migrate(&mut self, component: &Name) {
         let (plan, planner) = (self.plan, self.planner);
-        for workload in self.migrations.before(component) {
+        for workload in self.migrations.take_required_by(component) {
             let Some(member) = workload.members.iter().find(|one| !planner.is_skipped(one)) else {
                 continue;
             };
@@ -37,27 +40,28 @@ impl Builder<'_> {
                 .hosts
                 .keys()
                 .filter(|host| self.runtime.has_installed(host));
-            let hold = installed.filter_map(|host| Hosts::hold_timers(plan, workload, host));
+            let hold = installed.filter_map(|host| Hosts::stop_timers(plan, workload, host));
             let hold = Stage::single_step(
                 Action::HoldTimers(workload.name.to_string()),
                 hold.collect(),
             );
-            self.stages.insert(self.prepared, hold);
+            self.stages.insert(self.preparation_stage_count, hold);
 
             // Tasks create databases and users.
-            let stores = plan.before_migration(workload).into_iter();
+            let stores = plan.migration_prerequisites(workload).into_iter();
             let tasks =
                 stores.filter(|other_workload| matches!(other_workload.kind, Kind::Task { .. }));
             let tasks = tasks.flat_map(|task| &task.members).filter_map(|task| {
                 let (host, name) = (task.host.as_str(), task.name.as_str());
-                let mut started = self.started.get(host)?.iter();
+                let mut started = self.started_members.get(host)?.iter();
                 wait_ready(plan, host, &[name], &[ServiceKind::Task])
                     .filter(|_| started.any(|other_workload| other_workload == name))
             });
             let run = Hosts::migrate(plan, workload, member.host.as_str());
-            let run =
-                migration::diagnosed(&Hosts, plan, workload, run, |one| !planner.is_skipped(one));
-            let lines = tasks.chain(migration::guards(&Hosts, plan, workload));
+            let run = migration::with_diagnostics(&Hosts, plan, workload, run, |one| {
+                !planner.is_skipped(one)
+            });
+            let lines = tasks.chain(migration::guard_commands(&Hosts, plan, workload));
             let stage = migration::stage(workload, lines.chain([run]).collect());
             self.stages.push(stage);
         }

@@ -12,7 +12,7 @@ use crate::observe::secrets::LocalSecrets;
 use crate::planner::encryption::Pass;
 use crate::planner::rollout::change::Change;
 use crate::planner::rollout::roles::Roles;
-use crate::planner::rollout::{Extent, Planner};
+use crate::planner::rollout::{Planner, RolloutExtent};
 use crate::safety::Waivers;
 use crate::system::images::SavedImages;
 
@@ -21,9 +21,9 @@ use crate::system::images::SavedImages;
 struct Case<'a> {
     leader: &'a str,
     resumed: &'a [&'a str],
-    blank: &'a [&'a str],
-    before: &'a str,
-    without: &'a [String],
+    empty_members: &'a [&'a str],
+    deployed_record: &'a str,
+    down_hosts: &'a [String],
     images: SavedImages,
     secrets: LocalSecrets,
 }
@@ -40,16 +40,16 @@ impl Case<'_> {
             compiled,
             plan: &compiled.plans[Hosts.name()],
             images: &self.images,
-            without: self.without,
-            timeout: Some(7),
+            down_hosts: self.down_hosts,
+            readiness_timeout: Some(7),
             skips_migrations: false,
             pass: &Pass::default(),
             secrets: &self.secrets,
             // The hosts of these tests have only the members that matter to them.
             waivers: Waivers::of(true),
             starts_empty: false,
-            needs_no_person: false,
-            extent: Extent::Rest,
+            automates_manual_steps: false,
+            extent: RolloutExtent::Rest,
         };
         let hosts = hosts
             .iter()
@@ -61,8 +61,8 @@ impl Case<'_> {
         let mut change = Change {
             affected_hosts: observed.hosts.keys().cloned().collect(),
             resumed: names(self.resumed),
-            blank: names(self.blank),
-            before: Record::parse(self.before),
+            empty_members: names(self.empty_members),
+            deployed_record: Record::parse(self.deployed_record),
             ..Change::default()
         };
         change.work.batches = batches;
@@ -70,10 +70,10 @@ impl Case<'_> {
             leaders: names(&[self.leader]),
             alerts: None,
             notes: BTreeMap::new(),
-            canary: None,
+            canary_stage: None,
         };
         planner
-            .checked(&observed, change, &roles)
+            .check_stages(&observed, change, &roles)
             .unwrap()
             .stages()
             .to_vec()
@@ -92,7 +92,7 @@ fn restart_batch<'p>(compiled: &'p Compiled, members: &[&str]) -> UpdateStep<'p>
 /// A host on which these members run, from this image.
 fn facts(running: &[&str], image: &str) -> HostFacts {
     let made = running.iter().flat_map(|name| {
-        ObservedContainer::read(&format!("1\t{name}\trunning\tUp\t{image}\td\tf"))
+        ObservedContainer::parse(&format!("1\t{name}\trunning\tUp\t{image}\td\tf"))
     });
     HostFacts {
         has_docker: true,
@@ -103,7 +103,7 @@ fn facts(running: &[&str], image: &str) -> HostFacts {
 }
 
 /// The stages that start the members of a component on three hosts, where some run already.
-fn started(component: &str, running: &[&str], leader: &str) -> Vec<Vec<String>> {
+fn start_stages(component: &str, running: &[&str], leader: &str) -> Vec<Vec<String>> {
     let stages = staged(
         component,
         running,
@@ -138,7 +138,7 @@ fn staged(component: &str, running: &[&str], case: &Case<'_>) -> Vec<Stage> {
 
 /// Fails unless the lines of these stages have these texts in this order.
 #[track_caller]
-fn in_order(stages: &[Stage], texts: &[&str]) {
+fn assert_in_order(stages: &[Stage], texts: &[&str]) {
     let steps = stages.iter().flat_map(|stage| &stage.steps);
     let lines: Vec<String> = steps.map(|step| step.lines.join("\n")).collect();
     let mut rest = &*lines.join("\n");
@@ -159,7 +159,7 @@ fn an_instance_passes_its_readiness_check_before_the_next_is_replaced() {
     ];
     let mut case = Case::default();
     let stages = staged("billing", &running, &case);
-    in_order(
+    assert_in_order(
         &stages,
         &[
             "--no-deps billing-1",
@@ -171,14 +171,14 @@ fn an_instance_passes_its_readiness_check_before_the_next_is_replaced() {
     // Whoever repeats a rollout that has stopped at the first instance does not get past it.
     case.resumed = &["billing-1"];
     let stages = staged("billing", &running, &case);
-    in_order(&stages, &[asked[0], asked[1], "--no-deps billing-2"]);
+    assert_in_order(&stages, &[asked[0], asked[1], "--no-deps billing-2"]);
 }
 
 #[test]
 fn a_member_that_has_lost_its_disk_joins_again_through_another() {
     let case = Case {
-        blank: &["etcd-1"],
-        before: r#"component etcd on = "node-1, node-2, node-3""#,
+        empty_members: &["etcd-1"],
+        deployed_record: r#"component etcd on = "node-1, node-2, node-3""#,
         ..Case::default()
     };
     let order = [
@@ -191,13 +191,13 @@ fn a_member_that_has_lost_its_disk_joins_again_through_another() {
         "rm /opt/lurus/minimal.state/joining.etcd-1",
         "up -d --no-deps etcd-1",
     ];
-    in_order(&staged("etcd", &[], &case), &order);
+    assert_in_order(&staged("etcd", &[], &case), &order);
 }
 
 /// The stages in which members start.
 #[track_caller]
 fn check(component: &str, running: &[&str], leader: &str, expected: &[&[&str]]) {
-    let stages = started(component, running, leader);
+    let stages = start_stages(component, running, leader);
     let starts = stages.iter().filter(|id| {
         id.iter()
             .any(|id| id.starts_with(&format!("restart/{component}-")))
@@ -217,7 +217,7 @@ fn members_join_a_group_that_runs_one_after_the_other() {
     // The second has joined before an interruption.
     let (joined, fresh) = (facts(&["etcd-2"], "i"), facts(&[], "i"));
     let case = Case {
-        before: r#"component etcd on = "node-1""#,
+        deployed_record: r#"component etcd on = "node-1""#,
         ..Case::default()
     };
     let batches = vec![restart_batch(minimal(), &["etcd-2", "etcd-3"])];
@@ -254,7 +254,7 @@ fn the_member_that_others_follow_is_replaced_last() {
 
 #[test]
 fn a_program_reads_its_new_files_before_anything_changes() {
-    let stages = started("nginx", &["nginx-1", "nginx-2"], "");
+    let stages = start_stages("nginx", &["nginx-1", "nginx-2"], "");
     let tried = ["validate/nginx-1", "validate/nginx-2"];
     let at = |first: &str| stages.iter().position(|id| id[0].contains(first)).unwrap();
     assert_eq!(stages[at("validate/")], tried);
@@ -263,7 +263,7 @@ fn a_program_reads_its_new_files_before_anything_changes() {
 
 #[test]
 fn a_component_is_whole_before_its_next_member_changes() {
-    let mut ids = started("pg", &["pg-1", "pg-2", "pg-3"], "pg-3").concat();
+    let mut ids = start_stages("pg", &["pg-1", "pg-2", "pg-3"], "pg-3").concat();
     ids.retain(|id| id.contains("/pg"));
     let expected = [1, 2, 3].map(|at| format!("restart/pg-{at}, pg-exporter-{at} healthy/pg"));
     assert_eq!(ids.join(" "), expected.join(" "));
@@ -278,7 +278,7 @@ fn images(is_new: bool, had_engine: bool, images: SavedImages) -> Vec<String> {
     });
     let hosts = [("node-1", &first), ("node-2", &other), ("node-3", &other)];
     let mut batch = restart_batch(minimal(), &["pg-1", "pg-2", "pg-3"]);
-    batch.builds = is_new;
+    batch.rebuilds_images = is_new;
     let stages = Case {
         images,
         ..Case::default()
@@ -292,7 +292,7 @@ fn images(is_new: bool, had_engine: bool, images: SavedImages) -> Vec<String> {
 }
 
 /// The line for the second and for the third host, each of which then notes that a rollout has brought the image.
-fn noted(line: &str) -> [String; 2] {
+fn with_image_record(line: &str) -> [String; 2] {
     let script = "/opt/lurus/minimal.state/next/rollout.sh";
     ["node-2", "node-3"]
         .map(|host| format!("{line} {host} 'ssh {host} sudo sh {script} note-image IMAGE'"))
@@ -308,7 +308,7 @@ fn image(plan: &Plan) -> String {
 #[test]
 fn an_image_with_a_recipe_is_built_once() {
     for had_engine in [true, false] {
-        let copies = noted("copied IMAGE node-1");
+        let copies = with_image_record("copied IMAGE node-1");
         assert_eq!(images(false, had_engine, SavedImages::default()), copies);
         let lines = images(true, had_engine, SavedImages::default());
         assert!(lines[0].ends_with("rollout.sh build pg-1"), "{lines:?}");
@@ -323,7 +323,7 @@ fn a_member_whose_image_was_replaced_is_recreated_by_force() {
         restart_batch(minimal(), &["pg-1"]),
     );
     let stages = Case::default().stages(minimal(), &[("node-1", &facts)], vec![batch]);
-    in_order(&stages, &["--force-recreate pg-1"]);
+    assert_in_order(&stages, &["--force-recreate pg-1"]);
 }
 
 #[test]
@@ -332,7 +332,7 @@ fn a_saved_image_comes_from_its_file() {
     let image = image(&compiled.plans[Hosts.name()]);
     let [arm, x86] =
         ["arm64", "amd64"].map(|name| crate::system::images::file_name(&image, "1f", name));
-    let expected = noted(&format!("loaded IMAGE 1f {x86}"));
+    let expected = with_image_record(&format!("loaded IMAGE 1f {x86}"));
     let saved_images = SavedImages::of([arm.into(), x86.into()]);
     assert_eq!(images(false, true, saved_images), expected);
 }
@@ -358,7 +358,7 @@ fn a_host_is_done_only_after_its_renewed_certificates_are_verified() {
         panic!("{stages:#?}");
     };
     assert!(rest.contains("/pg-1/tls.crt 8008 ") && sql.contains("/pg-1/tls.crt 5432 "));
-    assert_eq!(*done, Hosts::roll(plan, "node-1", "done"));
+    assert_eq!(*done, Hosts::run_rollout_step(plan, "node-1", "done"));
 }
 
 /// The example, with a service that migrates and has a setup, and a scheduled task.
@@ -386,7 +386,7 @@ fn with_services() -> Compiled {
 }
 
 /// The IDs of the stages that restart these members of a cluster whose `web` has a migration.
-fn released_with_migration(members: &[&str], without: &[String]) -> Vec<String> {
+fn released_with_migration(members: &[&str], down_hosts: &[String]) -> Vec<String> {
     let (compiled, facts) = (with_services(), facts(members, "i"));
     let batches = members
         .iter()
@@ -401,7 +401,7 @@ fn released_with_migration(members: &[&str], without: &[String]) -> Vec<String> 
     });
     let hosts = [("node-1", &first), ("node-2", &second)];
     let stages = Case {
-        without,
+        down_hosts,
         ..Case::default()
     }
     .stages(&compiled, &hosts, batches);
@@ -475,7 +475,7 @@ fn a_resumed_rollout_waits_for_no_scheduled_task() {
 
 #[test]
 fn only_the_migration_of_a_moving_database_asks_its_members_first() {
-    let (compiled, facts) = (crate::fixture::moving_in(), facts(&[], "i"));
+    let (compiled, facts) = (crate::fixture::move_in_cluster(), facts(&[], "i"));
     for (service, asked) in [("shop", 3), ("blog", 0)] {
         let batch = restart_batch(&compiled, &[&format!("{service}-1")]);
         let stages = Case::default().stages(&compiled, &[("node-1", &facts)], vec![batch]);
@@ -499,9 +499,9 @@ fn an_image_is_copied_only_between_hosts_of_one_architecture() {
     let hosts = [("node-1", &x86), ("node-2", &arm), ("node-3", &arm)];
     for (rebuilds, build) in [(false, "images pg-2"), (true, "build pg-2")] {
         let mut batch = UpdateStep::of(plan, &pg, Update::Restart, |_, _| true);
-        batch.builds = rebuilds;
+        batch.rebuilds_images = rebuilds;
         let stages = Case::default().stages(compiled, &hosts, vec![batch]);
-        in_order(&stages, &[build, &format!("copied {image} node-2 node-3")]);
+        assert_in_order(&stages, &[build, &format!("copied {image} node-2 node-3")]);
         let mut steps = stages.iter().flat_map(|stage| &stage.steps);
         assert!(!steps.any(|step| step.action.id().starts_with("copy-image/node-1/")));
     }
@@ -510,7 +510,7 @@ fn an_image_is_copied_only_between_hosts_of_one_architecture() {
 #[test]
 fn the_architecture_of_an_application_is_checked_before_files_are_installed() {
     let stages = staged("billing", &["billing-1"], &Case::default());
-    in_order(
+    assert_in_order(
         &stages,
         &[
             "check-architecture billing-3",

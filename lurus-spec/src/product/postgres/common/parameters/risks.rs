@@ -9,7 +9,7 @@ use super::{Kind, Parameter, find_any};
 
 static RISKS: LazyLock<Vec<Risk>> = LazyLock::new(|| {
     let rows = include_str!("risks.tsv").lines();
-    rows.filter_map(Risk::read).collect()
+    rows.filter_map(Risk::parse_row).collect()
 });
 
 /// What some values of a parameter do.
@@ -44,7 +44,7 @@ pub(in crate::product) enum Applicability {
     /// Their image is one that Lurus knows.
     KnownImage,
     /// They have no certificate.
-    Uncertified,
+    WithoutCertificate,
     /// They serve TLS with a certificate of the cluster.
     Encrypted,
     /// Their data matters.
@@ -53,7 +53,7 @@ pub(in crate::product) enum Applicability {
 
 impl Risk {
     /// A row of the file. `None` for its first line.
-    fn read(row: &'static str) -> Option<Self> {
+    fn parse_row(row: &'static str) -> Option<Self> {
         let cells: Vec<&str> = row.split('\t').collect();
         let [level, names, values, place, title, help] = cells[..] else {
             return None;
@@ -69,7 +69,7 @@ impl Risk {
                 "declared" => Applicability::Declared,
                 "citus" => Applicability::Citus,
                 "image" => Applicability::KnownImage,
-                "uncertified" => Applicability::Uncertified,
+                "uncertified" => Applicability::WithoutCertificate,
                 "encrypted" => Applicability::Encrypted,
                 "real" => Applicability::Production,
                 _ => return None,
@@ -81,7 +81,7 @@ impl Risk {
 }
 
 /// What a value does to servers; `is` knows what is true of them.
-pub(in crate::product) fn risk(
+pub(in crate::product) fn find_risk(
     name: &str,
     value: &str,
     is: impl Fn(Applicability) -> bool,
@@ -97,13 +97,13 @@ pub(in crate::product) fn risk(
 
 /// Whether a value is one of these: `off|local`, `<32MB`, `>0`, or `1s..5min` without the last one. After `!`, it is any other text.
 fn matches_range(values: &str, known: &Parameter, value: &str) -> bool {
-    if let Some(fine) = values.strip_prefix('!') {
-        let mut fine = fine.split('|');
-        return !value.is_empty() && !fine.any(|word| word.eq_ignore_ascii_case(value));
+    if let Some(safe_values) = values.strip_prefix('!') {
+        let mut safe_values = safe_values.split('|');
+        return !value.is_empty() && !safe_values.any(|word| word.eq_ignore_ascii_case(value));
     }
     if !matches!(known.kind, Kind::Integer | Kind::Real) {
         let mut words = values.split('|');
-        return words.any(|word| word.eq_ignore_ascii_case(switched(known, value)));
+        return words.any(|word| word.eq_ignore_ascii_case(normalize_bool(known, value)));
     }
     let Some(number) = known.amount(value) else {
         return false;
@@ -123,7 +123,7 @@ fn matches_range(values: &str, known: &Parameter, value: &str) -> bool {
 }
 
 /// The usual spelling of `on` and `off`, if the parameter has them.
-fn switched<'v>(known: &Parameter, value: &'v str) -> &'v str {
+fn normalize_bool<'v>(known: &Parameter, value: &'v str) -> &'v str {
     let has_switch = match &known.kind {
         Kind::Bool => true,
         Kind::Enum(words) => words.contains(&"on"),
@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     /// What is true of members of Patroni with their default options.
-    fn usual(place: Applicability) -> bool {
+    fn applies_by_default(place: Applicability) -> bool {
         !matches!(place, Applicability::Citus | Applicability::Declared)
     }
 
@@ -171,11 +171,11 @@ mod tests {
 
     #[test]
     fn values_are_compared_as_the_server_reads_them() {
-        let hurts = |name: &str, value: &str| {
-            let risk = risk(name, value, usual);
+        let is_risky = |name: &str, value: &str| {
+            let risk = find_risk(name, value, applies_by_default);
             risk.map(|risk| if risk.is_error { "error" } else { "warning" })
         };
-        for (name, error, warning, fine) in [
+        for (name, error, warning, safe_values) in [
             ("huge_pages", "on|TRUE|1", "", "try|off"),
             (
                 "default_transaction_isolation",
@@ -209,10 +209,10 @@ mod tests {
             for (values, wanted) in [
                 (error, Some("error")),
                 (warning, Some("warning")),
-                (fine, None),
+                (safe_values, None),
             ] {
                 for value in values.split('|').filter(|value| !value.is_empty()) {
-                    assert_eq!(hurts(name, value), wanted, "{name} = {value}");
+                    assert_eq!(is_risky(name, value), wanted, "{name} = {value}");
                 }
             }
         }

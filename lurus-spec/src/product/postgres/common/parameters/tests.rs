@@ -1,7 +1,7 @@
-use super::{Context, Kind, PARAMETERS, Parameter, find, similar};
+use super::{Context, Kind, PARAMETERS, Parameter, find, suggest_parameter};
 use crate::literal::Size;
 
-fn known(name: &str, major: u64) -> &'static Parameter {
+fn known_parameter(name: &str, major: u64) -> &'static Parameter {
     find(name, major).unwrap_or_else(|| panic!("PostgreSQL {major} has {name}"))
 }
 
@@ -94,12 +94,12 @@ const SAMPLES: &[(u64, &str, &str, &str)] = &[
 
 #[test]
 fn values_are_judged_as_the_server_does() {
-    for (major, name, taken, refused) in SAMPLES {
-        for value in taken.split('|') {
-            assert_eq!(known(name, *major).check(value), Ok(()), "{name}");
+    for (major, name, accepted, refused) in SAMPLES {
+        for value in accepted.split('|') {
+            assert_eq!(known_parameter(name, *major).check(value), Ok(()), "{name}");
         }
         for value in refused.split('|') {
-            let checked = known(name, *major).check(value);
+            let checked = known_parameter(name, *major).check(value);
             assert!(checked.is_err(), "{name} = {value:?}");
         }
     }
@@ -132,15 +132,21 @@ fn a_refusal_says_what_to_write() {
     ] {
         let (name, rest) = line.split_once(" = ").unwrap();
         let (value, why) = rest.split_once(": ").unwrap();
-        assert_eq!(known(name, 17).check(value), Err(why.to_owned()));
+        assert_eq!(known_parameter(name, 17).check(value), Err(why.to_owned()));
     }
 }
 
 #[test]
 fn text_may_have_quotes_inside() {
     let command = "'/opt/my tools/archive' '%p'";
-    assert_eq!(known("archive_command", 17).check(command), Ok(()));
-    assert_eq!(known("search_path", 17).check("\"$user\", public"), Ok(()));
+    assert_eq!(
+        known_parameter("archive_command", 17).check(command),
+        Ok(())
+    );
+    assert_eq!(
+        known_parameter("search_path", 17).check("\"$user\", public"),
+        Ok(())
+    );
 }
 
 #[test]
@@ -163,10 +169,10 @@ fn each_major_version_has_its_own_parameters() {
 
 #[test]
 fn a_change_costs_a_restart_or_a_reload() {
-    assert!(known("shared_buffers", 17).cost_is_restart());
-    assert!(!known("work_mem", 17).cost_is_restart());
-    assert!(known("autovacuum_max_workers", 17).cost_is_restart());
-    assert!(!known("autovacuum_max_workers", 18).cost_is_restart());
+    assert!(known_parameter("shared_buffers", 17).needs_restart());
+    assert!(!known_parameter("work_mem", 17).needs_restart());
+    assert!(known_parameter("autovacuum_max_workers", 17).needs_restart());
+    assert!(!known_parameter("autovacuum_max_workers", 18).needs_restart());
 }
 
 #[test]
@@ -180,13 +186,17 @@ fn a_size_is_known_in_bytes() {
         ("max_connections", "100", None),
         ("checkpoint_timeout", "5min", None),
     ] {
-        assert_eq!(known(name, 17).size(value), size, "{name} = {value}");
+        assert_eq!(
+            known_parameter(name, 17).size(value),
+            size,
+            "{name} = {value}"
+        );
     }
 }
 
 #[test]
 fn a_misspelt_name_is_recognized() {
-    for (name, major, meant) in [
+    for (name, major, suggestion) in [
         ("work_men", 17, Some("work_mem")),
         ("shared_bufers", 17, Some("shared_buffers")),
         ("sort_mem", 17, Some("work_mem")),
@@ -199,7 +209,7 @@ fn a_misspelt_name_is_recognized() {
         ),
         ("nothing_like_any_of_them", 17, None),
     ] {
-        assert_eq!(similar(name, major), meant, "{name}");
+        assert_eq!(suggest_parameter(name, major), suggestion, "{name}");
     }
 }
 
@@ -222,7 +232,7 @@ fn the_bounds_of_every_number_fit() {
     for parameter in PARAMETERS.iter() {
         let is_number = matches!(parameter.kind, Kind::Integer | Kind::Real);
         if is_number && parameter.context != Context::Internal {
-            for bound in [parameter.smallest, parameter.largest] {
+            for bound in [parameter.min, parameter.max] {
                 let display = parameter.format_value(bound);
                 assert_eq!(parameter.check(&display), Ok(()), "{parameter:?}");
             }

@@ -2,7 +2,9 @@
 
 use crate::component::{Check, Declaration, Rule, View};
 use crate::model::ImagePin;
-use crate::product::postgres::common::image::{FROM, POSTGRES, TAG_PREFIX, after};
+use crate::product::postgres::common::image::{
+    POSTGRES, PREVIOUS_MAJOR_MARKER, TAG_PREFIX, number_after,
+};
 use crate::product::postgres::patroni::Patroni;
 use crate::report::Report;
 
@@ -17,7 +19,7 @@ Write the major version into the tag, as in `4.1.6-pg17`. A tag without it is ac
 
 To upgrade a running cluster, append its current version: `4.1.6-pg17-from16`. The image then has the binaries of both.",
     source: "the image's Dockerfile; PostgreSQL, Upgrading a PostgreSQL Cluster",
-    check: Check::Described(tagged),
+    check: Check::Described(check_tag),
 };
 
 pub(in crate::product::postgres) const PREVIOUS_MAJOR: Rule = Rule {
@@ -55,16 +57,16 @@ struct CompatibleRelease {
 }
 
 /// The newest major version first.
-const SPEAKERS: [CompatibleRelease; 3] = [
+const COMPATIBLE_RELEASES: [CompatibleRelease; 3] = [
     CompatibleRelease {
         major: 18,
-        image: POSTGRES.built,
+        image: POSTGRES.built_image,
         since: &[4, 0, 7],
         tag: "4.0.7",
     },
     CompatibleRelease {
         major: 17,
-        image: POSTGRES.built,
+        image: POSTGRES.built_image,
         since: &[4, 0, 0],
         tag: "4.0.0",
     },
@@ -81,45 +83,45 @@ struct BuiltImage<'v> {
     patroni: &'v Patroni,
     declaration: &'v Declaration,
     image: &'v ImagePin,
-    below: &'v ImagePin,
+    base_image: &'v ImagePin,
     /// The major version of the image below.
     major: u64,
 }
 
 /// Another rule reports images that are not pinned, and versions that are not supported.
-fn built<'v>(view: &'v View<'_>) -> Vec<BuiltImage<'v>> {
+fn built_images<'v>(view: &'v View<'_>) -> Vec<BuiltImage<'v>> {
     let inventory = view.site.inventory;
     let all = view.all::<Patroni>();
     let all = all.filter(|(patroni, _)| patroni.meta.image.is_none());
     let all = all.filter_map(|(patroni, declaration)| {
-        let below = inventory.image(POSTGRES.image)?;
+        let base_image = inventory.image(POSTGRES.image)?;
         Some(BuiltImage {
             patroni,
             declaration,
-            image: inventory.image(POSTGRES.built)?,
-            below,
-            major: (POSTGRES.major)(&below.image.version())?,
+            image: inventory.image(POSTGRES.built_image)?,
+            base_image,
+            major: (POSTGRES.major)(&base_image.image.version())?,
         })
     });
     all.collect()
 }
 
-fn tagged(view: &View<'_>, report: &mut Report) {
+fn check_tag(view: &View<'_>, report: &mut Report) {
     for BuiltImage {
         patroni,
         image,
-        below,
+        base_image,
         major,
         ..
-    } in built(view)
+    } in built_images(view)
     {
         let name = &patroni.meta.name.value;
-        let (title, here, help) = match after(&image.image, TAG_PREFIX) {
+        let (title, here, help) = match number_after(&image.image, TAG_PREFIX) {
             Some(named) if named < major => (
                 format!("the image of `{name}` has PostgreSQL {major}, and its tag says {named}"),
                 format!("says PostgreSQL {named}"),
                 format!(
-                    "write `{TAG_PREFIX}{major}{FROM}{named}` in place of `{TAG_PREFIX}{named}`: members then keep running the old version until you start the upgrade"
+                    "write `{TAG_PREFIX}{major}{PREVIOUS_MAJOR_MARKER}{named}` in place of `{TAG_PREFIX}{named}`: members then keep running the old version until you start the upgrade"
                 ),
             ),
             Some(named) if named > major => (
@@ -140,7 +142,7 @@ fn tagged(view: &View<'_>, report: &mut Report) {
             TAGGED
                 .error(title)
                 .primary(image.origin.clone(), here)
-                .secondary(below.origin.clone(), "it is built on this image")
+                .secondary(base_image.origin.clone(), "it is built on this image")
                 .help(help),
         );
     }
@@ -152,10 +154,10 @@ fn check_previous_major(view: &View<'_>, report: &mut Report) {
         image,
         major,
         ..
-    } in built(view)
+    } in built_images(view)
     {
         let name = &patroni.meta.name.value;
-        let Some(previous) = after(&image.image, FROM) else {
+        let Some(previous) = number_after(&image.image, PREVIOUS_MAJOR_MARKER) else {
             continue;
         };
         if previous < major && (POSTGRES.major)(&[previous]).is_some() {
@@ -166,7 +168,7 @@ fn check_previous_major(view: &View<'_>, report: &mut Report) {
                 "keep PostgreSQL {previous}; to roll back an upgrade, use the image of that upgrade"
             ),
             false => format!(
-                "write the current version of the data after `{FROM}`, or remove `{FROM}{previous}`"
+                "write the current version of the data after `{PREVIOUS_MAJOR_MARKER}`, or remove `{PREVIOUS_MAJOR_MARKER}{previous}`"
             ),
         };
         report.push(
@@ -184,35 +186,39 @@ fn check_compatible(view: &View<'_>, report: &mut Report) {
     for BuiltImage {
         declaration,
         image,
-        below,
+        base_image,
         major,
         ..
-    } in built(view)
+    } in built_images(view)
     {
-        let beside = declaration.groups.iter().filter_map(|group| group.image);
-        let mut beside: Vec<&str> = beside.collect();
-        beside.dedup();
-        for used in [image.name.as_str()].into_iter().chain(beside) {
-            let mut speakers = SPEAKERS.iter();
-            let speaker = speakers.find(|one| one.image == used && one.major <= major);
-            let known = speaker.zip(view.site.inventory.image(used));
-            let Some((speaker, pin)) = known else {
+        let group_images = declaration.groups.iter().filter_map(|group| group.image);
+        let mut group_images: Vec<&str> = group_images.collect();
+        group_images.dedup();
+        for used in [image.name.as_str()].into_iter().chain(group_images) {
+            let mut compatible_releases = COMPATIBLE_RELEASES.iter();
+            let compatible_release =
+                compatible_releases.find(|one| one.image == used && one.major <= major);
+            let known = compatible_release.zip(view.site.inventory.image(used));
+            let Some((compatible_release, pin)) = known else {
                 continue;
             };
             let version = pin.image.version();
-            if version.is_empty() || version[..] >= *speaker.since {
+            if version.is_empty() || version[..] >= *compatible_release.since {
                 continue;
             }
             let written = &pin.written;
             report.push(
                 COMPATIBLE
                     .error(format!("{written} does not support PostgreSQL {major}"))
-                    .primary(pin.origin.clone(), format!("is older than {}", speaker.tag))
-                    .secondary(below.origin.clone(), "the members run this version")
+                    .primary(
+                        pin.origin.clone(),
+                        format!("is older than {}", compatible_release.tag),
+                    )
+                    .secondary(base_image.origin.clone(), "the members run this version")
                     .help(format!(
                         "write `{}:{}` or a later release",
                         written.repository(),
-                        speaker.tag
+                        compatible_release.tag
                     )),
             );
         }

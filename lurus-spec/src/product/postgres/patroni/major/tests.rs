@@ -15,7 +15,7 @@ fn image(tag: &str) -> Image {
 }
 
 /// The plan of members whose image has this tag, and is built on this image.
-fn planned(tag: &str, postgres: &str) -> Plan {
+fn plan_with_image(tag: &str, postgres: &str) -> Plan {
     let patroni = image(tag).to_string();
     let inventory = inventory_with(&[("patroni", patroni.as_str()), ("postgres", postgres)]);
     let cluster = Cluster::new("test", inventory).network(DATA).trusts(DATA);
@@ -45,10 +45,13 @@ fn names(plan: &Plan) -> (Vec<String>, Vec<String>) {
 #[test]
 fn members_get_the_program_with_the_image_that_needs_it() {
     let upgrade = "upgrade".to_owned();
-    let (files, procedures) = names(&planned("4.1.6-pg17", "postgres:17.12-bookworm"));
+    let (files, procedures) = names(&plan_with_image("4.1.6-pg17", "postgres:17.12-bookworm"));
     assert!(!files.contains(&"major.py".to_owned()), "{files:?}");
     assert!(!procedures.contains(&upgrade), "{procedures:?}");
-    let (files, procedures) = names(&planned("4.1.6-pg17-from16", "postgres:17.12-bookworm"));
+    let (files, procedures) = names(&plan_with_image(
+        "4.1.6-pg17-from16",
+        "postgres:17.12-bookworm",
+    ));
     assert!(files.contains(&"major.py".to_owned()), "{files:?}");
     assert!(procedures.contains(&upgrade), "{procedures:?}");
 }
