@@ -54,9 +54,10 @@ pub(super) fn changed_default_finding(cluster: &str, change: &Change) -> Option<
         effect,
         ..
     } = change.changed_default.as_ref()?;
-    let owner = match &change.subject {
-        Subject::Cluster => format!("the cluster {cluster}"),
-        subject => format!("{subject} in {cluster}"),
+    let owner = if change.subject == Subject::Cluster {
+        format!("the cluster {cluster}")
+    } else {
+        format!("{} in {cluster}", change.subject)
     };
     let title = format!("Lurus {since} changes a default of {owner}");
     let label = format!("`{option}` is not set, so it goes from {before} to {after}");

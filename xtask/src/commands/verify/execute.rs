@@ -54,7 +54,7 @@ fn wait_for_exit(
     until: Option<&str>,
     output_file: &Utf8Path,
 ) -> Result<Option<Termination>, std::io::Error> {
-    let read = || fs::read(output_file).map(|bytes| String::from_utf8_lossy_owned(bytes));
+    let read = || fs::read(output_file).map(String::from_utf8_lossy_owned);
     let start = Instant::now();
     while start.elapsed() < CHECK_TIMEOUT {
         if let Some(until) = until

@@ -28,7 +28,7 @@ impl SimulatedCluster {
             }
         }
         let (plan, record) = (commit.plan(), &commit.description.compiled[0].record);
-        let named = self.from_host_settings(&observed);
+        let named = self.settings_of_from_host(&observed);
         let settings = observed.settings().into_iter().chain(&named);
         observed.former_hosts = former_hosts::find(plan, record, &observed.hosts, settings);
         for host in &mut observed.former_hosts {
@@ -48,7 +48,7 @@ impl SimulatedCluster {
     }
 
     /// The settings of the host after `--from`, which the manual asks for when all described hosts are empty.
-    fn from_host_settings(&self, observed: &Observed) -> BTreeSet<String> {
+    fn settings_of_from_host(&self, observed: &Observed) -> BTreeSet<String> {
         if !observed.settings().is_empty() {
             return BTreeSet::new();
         }

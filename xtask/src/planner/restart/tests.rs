@@ -139,9 +139,10 @@ fn an_instance_is_drained_for_every_reason_and_only_a_release_is_rolled_back() {
             // Behind Caddy, which needs a moment to see it again.
             assert!(at(" drain ") < at("/proc/net/tcp"), "{lines:#?}");
             assert!(lines[at(" drain ")].contains(" 0 caddy-1"), "{lines:#?}");
-            let restart = match reason {
-                RestartReason::Certificates => " restart gateway-1",
-                _ => " up -d ",
+            let restart = if matches!(reason, RestartReason::Certificates) {
+                " restart gateway-1"
+            } else {
+                " up -d "
             };
             assert!(at("/proc/net/tcp") < at(restart), "{lines:#?}");
             assert_eq!(at(" enable "), lines.len() - 1, "{lines:#?}");
