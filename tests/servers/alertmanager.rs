@@ -44,7 +44,9 @@ impl Site {
     fn write_files(&self, omitted: &[&str]) -> Compiled {
         let mut cluster = Cluster::new(self.name.as_str(), inventory(&[]))
             .network(DATA)
-            .trusts(DATA);
+            .trusts(DATA)
+            // This machine's Docker may have no journal.
+            .journal("0B");
         let monitor = Receiver::heartbeat("monitor", "http://10.0.1.13/ping");
         let alerts = Alertmanager::new("alertmanager").on([NODE_1, NODE_2]);
         let alerts = cluster.add(alerts.receiver(monitor));

@@ -18,6 +18,8 @@ fn assert_passes(scripts: &str, describe: impl FnOnce(&mut Cluster, HaProxy) -> 
         .network(DATA)
         .trusts(DATA)
         .encryption(Encryption::Off)
+        // This machine's Docker may have no journal.
+        .journal("0B")
         .without_failover();
     let proxy = describe(&mut cluster, HaProxy::new("haproxy").on(NODES));
     cluster.add(proxy);

@@ -55,7 +55,9 @@ impl Project {
     fn describe(&self, services: impl IntoIterator<Item = Service>) {
         let mut cluster = Cluster::new(self.name.as_str(), inventory(&[("app", &self.image())]))
             .network(DATA)
-            .trusts(DATA);
+            .trusts(DATA)
+            // This machine's Docker may have no journal.
+            .journal("0B");
         cluster.secret("token");
         for service in services {
             cluster.add(service);

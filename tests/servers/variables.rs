@@ -52,7 +52,8 @@ fn assert_environment(command: &mut Command, is_expected: fn(&str) -> bool) {
 #[test]
 #[ignore = "needs Docker with Compose; .ci/run has them"]
 fn compose_passes_them_to_the_container() {
-    let compiled = compiled(&cluster());
+    // This machine's Docker may have no journal.
+    let compiled = compiled(&cluster().journal("0B"));
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("docker-compose.yml");
     fs::write(
