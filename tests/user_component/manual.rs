@@ -103,7 +103,7 @@ fn all_that_a_component_writes_comes_with_one_import() {
     let mentioned_names: BTreeSet<&str> = words.collect();
     let mut fields = fields();
     // Only built-in products set these.
-    fields.retain(|name, _| !["Internal", "MemberList"].contains(&name.as_str()));
+    fields.retain(|name, _| !["WorkloadInternals", "MemberList"].contains(&name.as_str()));
     let mut todo: Vec<&str> = ROOT_TYPES.to_vec();
     let mut reached: BTreeSet<&str> = BTreeSet::new();
     while let Some(name) = todo.pop() {

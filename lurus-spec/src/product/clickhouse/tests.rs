@@ -125,15 +125,15 @@ fn clients_write_only_after_a_copy_is_restored() {
         "Run backups",
         "Pause report",
         "Stop shop",
-        "Repeat backups",
-        "Erase logs",
+        "Rerun backups",
+        "EraseVolumes logs",
         "Start logs",
         "Start logs",
-        "Repeat logs",
-        "Instead backups",
+        "Rerun logs",
+        "RunOneOff backups",
         "Resume report",
         "Start shop",
-        "Repeat backups",
+        "Rerun backups",
     ];
     assert_eq!(actions.collect::<Vec<_>>(), expected);
 }
