@@ -137,7 +137,7 @@ pub enum Own {
     Host,
     /// How others reach it: a host name or an IP address.
     Address,
-    /// The address to listen on.
+    /// The address to listen on. On `hosts` it is that of the host, so the instance does not answer on `localhost`.
     Bind,
     /// The number of its port with this name. Write it as `Own::port("http")`.
     Port(PortName),

@@ -140,7 +140,8 @@ pub(super) fn outage_finding<'a>(
          `{calls}` would give up the claim for all routes of `{proxy}`"
     ));
     Some(finding.help(format!(
-        "{remedy}remove the route, and reach `{service}` with `cargo xtask tunnel {} {service}`{}",
+        "{remedy}add `{calls}`, and `explain failover` says which hosts then take a site down; \
+         or remove the route, and reach `{service}` with `cargo xtask tunnel {} {service}`{}",
         view.cluster.name.value,
         optional(&topology.transitive_needs(service))
     )))
