@@ -134,14 +134,15 @@ pub(super) fn outage_finding<'a>(
         )));
     };
     let service = &route.to.component;
-    let remedy = remedy.map_or_default(|remedy| format!("{remedy}; or "));
+    let remedy = remedy.unwrap_or_else(|_| {
+        format!("add `{calls}`, and see in `explain failover` which hosts stop a site")
+    });
     let finding = finding.note(format!(
         "a proxy counts as stopped when one of its routes is; \
          `{calls}` would give up the claim for all routes of `{proxy}`"
     ));
     Some(finding.help(format!(
-        "{remedy}add `{calls}`, and `explain failover` says which hosts then take a site down; \
-         or remove the route, and reach `{service}` with `cargo xtask tunnel {} {service}`{}",
+        "{remedy}; or remove the route, and reach `{service}` with `cargo xtask tunnel {} {service}`{}",
         view.cluster.name.value,
         optional(&topology.transitive_needs(service))
     )))
@@ -541,6 +542,18 @@ mod tests {
         assert!(help.contains("remove the route"), "{help}");
         assert!(help.contains("if `log` can work without it"), "{help}");
         assert!(!help.contains(".except("), "{help}");
+    }
+
+    #[test]
+    fn the_edge_may_be_excepted_for_a_service_that_cannot_have_more_hosts() {
+        let mut cluster = cluster();
+        let main = Service::new("main", ImageRef::new("app")).on([NODES[0]]);
+        let main = cluster.add(main.port("http", 8000).volume("media", "/data", "1GiB"));
+        let site = VirtualHost::new("example.com").route("/", main.http());
+        cluster.add(Nginx::new("edge").on(NODES).serves(site));
+        let cluster = cluster.survives(Loss::of(1).hosts().except(&main));
+        let report = format!("{:?}", check(&cluster).err().unwrap());
+        assert!(report.contains("add `.except(&edge)`, and see"), "{report}");
     }
 
     #[test]
