@@ -134,15 +134,17 @@ pub(super) fn outage_finding<'a>(
         )));
     };
     let service = &route.to.component;
-    let remedy = remedy.unwrap_or_else(|_| {
-        format!("add `{calls}`, and see in `explain failover` which hosts stop a site")
-    });
+    let mut remedy = remedy.map_or_default(|remedy| format!("{remedy}; or "));
+    if service == component {
+        remedy +=
+            &format!("add `{calls}`, and see in `explain failover` which hosts stop a site; or ");
+    }
     let finding = finding.note(format!(
         "a proxy counts as stopped when one of its routes is; \
          `{calls}` would give up the claim for all routes of `{proxy}`"
     ));
     Some(finding.help(format!(
-        "{remedy}; or remove the route, and reach `{service}` with `cargo xtask tunnel {} {service}`{}",
+        "{remedy}remove the route, and reach `{service}` with `cargo xtask tunnel {} {service}`{}",
         view.cluster.name.value,
         optional(&topology.transitive_needs(service))
     )))
@@ -545,7 +547,7 @@ mod tests {
     }
 
     #[test]
-    fn the_edge_may_be_excepted_for_a_service_that_cannot_have_more_hosts() {
+    fn the_edge_may_be_excepted_for_a_service_on_one_host() {
         let mut cluster = cluster();
         let main = Service::new("main", ImageRef::new("app")).on([NODES[0]]);
         let main = cluster.add(main.port("http", 8000).volume("media", "/data", "1GiB"));
