@@ -156,7 +156,7 @@ mod tests {
     #[test]
     fn a_seed_gives_one_list_of_untried_pairs() {
         assert!(
-            !KnownPairs::read(Path::new("lists"))
+            !KnownPairs::read(Path::new("sequence/lists"))
                 .unwrap()
                 .tried
                 .is_empty()
