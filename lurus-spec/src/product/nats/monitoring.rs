@@ -219,7 +219,7 @@ pub(super) fn with_limit_alerts(group: RuleGroup, nats: &Nats) -> RuleGroup {
     .says(
         "stream {{ $labels.stream_name }} is more than 80% full",
         "When it is full, it rejects writes. Check that its consumers are running, \
-             or raise its `.max_bytes(…)`.",
+             or raise its `.max_bytes(…)`, on a stream together with `.discard(Discard::New)`.",
     )
     .fires(
         &[(&used, "90x60"), (&limit, "100x60")],
