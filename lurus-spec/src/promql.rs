@@ -109,14 +109,14 @@ pub struct ParseError {
 /// Reads an expression.
 ///
 /// ```
-/// use lurus_spec::promql::read;
+/// use lurus_spec::promql::parse;
 ///
-/// let query = read(r#"rate(http_requests_total{code=~"5.."}[5m]) > 1"#).unwrap();
+/// let query = parse(r#"rate(http_requests_total{code=~"5.."}[5m]) > 1"#).unwrap();
 /// assert_eq!(query.selectors[0].name.as_deref(), Some("http_requests_total"));
 /// assert_eq!(query.selectors[0].matchers[0].value, "5..");
 ///
-/// assert_eq!(read("sum(up").unwrap_err().at, 3);
-/// assert_eq!(read("rate(up)").unwrap_err().at, 5);
+/// assert_eq!(parse("sum(up").unwrap_err().at, 3);
+/// assert_eq!(parse("rate(up)").unwrap_err().at, 5);
 /// ```
 ///
 /// # Errors
