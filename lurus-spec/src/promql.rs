@@ -115,8 +115,8 @@ pub struct ParseError {
 /// assert_eq!(query.selectors[0].name.as_deref(), Some("http_requests_total"));
 /// assert_eq!(query.selectors[0].matchers[0].value, "5..");
 ///
-/// assert_eq!(parse("sum(up").unwrap_err().at, 3);
-/// assert_eq!(parse("rate(up)").unwrap_err().at, 5);
+/// assert_eq!(parse("sum(up").unwrap_err().offset, 3);
+/// assert_eq!(parse("rate(up)").unwrap_err().offset, 5);
 /// ```
 ///
 /// # Errors
