@@ -635,7 +635,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-1
-      lurus.config: "924abbc68c626129"
+      lurus.config: "a1116afebcb156b7"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     entrypoint:
@@ -704,7 +704,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-2
-      lurus.config: "6e898f16005aef6c"
+      lurus.config: "a87c43eade5c4ff4"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

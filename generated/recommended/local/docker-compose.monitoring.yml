@@ -1320,7 +1320,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-1
-      lurus.config: "de6d5117e8a1b78a"
+      lurus.config: "834d18c3747d123d"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     entrypoint:
@@ -1389,7 +1389,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-2
-      lurus.config: "849647ada3aeccc5"
+      lurus.config: "2755a6f559557152"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

@@ -64,7 +64,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "a2a2dc2169d13870"
+        lurus/config: "2537230c11a70f04"
     spec:
       serviceAccountName: prometheus
       automountServiceAccountToken: false

@@ -2202,7 +2202,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "stream KV_a is more than 80% full"
-              description: "When it is full, it rejects writes. Check that its consumers are running, or raise its `.max_bytes(…)`."
+              description: "When it is full, it rejects writes. Check that its consumers are running, or raise its `.max_bytes(…)`, on a stream together with `.discard(Discard::New)`."
               runbook_url: "book/local/components/nats.md#stream-full"
   - name: "nats: NatsStreamAlmostFull is silent"
     interval: "1m"

@@ -94,7 +94,7 @@ groups:
           severity: warning
         annotations:
           summary: "stream {{ $labels.stream_name }} is more than 80% full"
-          description: "When it is full, it rejects writes. Check that its consumers are running, or raise its `.max_bytes(…)`."
+          description: "When it is full, it rejects writes. Check that its consumers are running, or raise its `.max_bytes(…)`, on a stream together with `.discard(Discard::New)`."
           runbook_url: "book/local/components/nats.md#stream-full"
       - alert: NatsUnreadMessagesAtRisk
         expr: "max by (job, stream_name) (jetstream_stream_total_bytes{job=\"nats\",stream_name!~\"KV_.+|OBJ_.+\"} / (jetstream_stream_limit_bytes{job=\"nats\"} > 0) > 0.8 or jetstream_stream_total_messages{job=\"nats\",stream_name!~\"KV_.+|OBJ_.+\"} / (jetstream_stream_limit_messages{job=\"nats\"} > 0) > 0.8) and max by (job, stream_name) (jetstream_consumer_num_pending{job=\"nats\"} + jetstream_consumer_num_ack_pending{job=\"nats\"}) / max by (job, stream_name) (jetstream_stream_total_messages{job=\"nats\"}) > 0.8"
