@@ -67,6 +67,7 @@ pub(crate) fn with_encryption(cluster: Cluster, state: Encryption) -> Cluster {
     let names = open.map(|one| &one.meta().name);
     let states = names.map(|name| (name.value.clone(), Setting::new(state, name.origin.clone())));
     cluster.encryption_of.extend(states);
+    cluster.is_variant = true;
     cluster
 }
 

@@ -40,7 +40,7 @@ fn an_upgrade_names_those_calls_until_they_are_written() {
         let now = Record::of(&cluster);
         let released = now.to_string().replace(env!("CARGO_PKG_VERSION"), "0.7.0");
         let changes = Record::parse(&released).changes(&now).into_iter();
-        Vec::from_iter(changes.filter_map(|change| Some(change.changed_default?.keep_call)))
+        Vec::from_iter(changes.filter_map(|change| change.changed_default?.keep_call))
     };
     let (named, left) = (
         calls(shop::clusters().remove(0)),

@@ -16,6 +16,8 @@ fn minimal(state: Encryption) -> &'static Compiled {
             let mut cluster = sample::clusters().remove(0).encryption(state);
             cluster.encryption_of(&Etcd::new("etcd").reference(), state);
             cluster.encryption_of(&Consul::new("consul").reference(), state);
+            // As in a pass of a rollout.
+            cluster.is_variant = true;
             compiled(&cluster)
         };
         Encryption::ALL.map(|state| (state, in_state(state))).into()

@@ -186,7 +186,8 @@ fn an_upgrade_that_closes_a_route_needs_consent() {
         let all = cluster.components.iter();
         let mut changed = all.flat_map(|one| one.changed_defaults(&cluster));
         changed.any(|one| {
-            one.needs_consent && one.keep_call == r#"Route::new("/admin/hooks/", …).public()"#
+            one.needs_consent
+                && one.keep_call.as_deref() == Some(r#"Route::new("/admin/hooks/", …).public()"#)
         })
     };
     assert!(needs_consent(route("/admin/hooks/")));

@@ -38,10 +38,13 @@ pub(crate) fn l0706() -> Cluster {
     cluster
 }
 
-/// An etcd that accepts plaintext.
+/// The etcd of PostgreSQL accepts plaintext, and so does a Consul.
 pub(crate) fn l0709() -> Cluster {
     let mut cluster = encrypted();
     let etcd = cluster.add(Etcd::new("etcd").on(NODES));
     cluster.encryption_of(&etcd, Encryption::Accepted);
+    cluster.add(Patroni::new("pg").on(NODES).etcd(&etcd).database("app"));
+    let consul = cluster.add(Consul::new("consul").on(NODES));
+    cluster.encryption_of(&consul, Encryption::Accepted);
     cluster
 }

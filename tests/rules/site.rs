@@ -21,11 +21,12 @@ pub(crate) fn empty() -> Cluster {
         .encryption(Encryption::Off)
 }
 
-/// Adds an etcd that runs without certificates.
+/// Adds an etcd that runs without certificates, as in the first pass of an upgrade.
 pub(crate) fn plaintext_etcd(cluster: &mut Cluster, host: HostRef) -> EtcdRef {
     let etcd = cluster.add(Etcd::new("etcd").on([host]));
     cluster.accept("L0709", "only the test reaches it");
     cluster.encryption_of(&etcd, Encryption::Off);
+    cluster.is_variant = true;
     etcd
 }
 

@@ -32,6 +32,7 @@ pub(crate) fn with_encryption_state(cluster: Cluster, state: Encryption) -> Clus
     let mut cluster = cluster.encryption(state);
     let etcd = lurus_spec::model::Described::reference(&Etcd::new("etcd"));
     cluster.encryption_of(&etcd, state);
+    cluster.is_variant = true;
     cluster
 }
 

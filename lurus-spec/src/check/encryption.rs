@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::component::{Check, Component, Rule, Speaks, View, name_of};
 use crate::literal::Name;
-use crate::model::Described as _;
+use crate::model::{Described as _, Setting};
 use crate::product::BUILT_IN;
 use crate::product::service::Service;
 use crate::report::{Diagnostic, Origin, Report};
@@ -48,13 +48,14 @@ can serve TLS, remove the line.",
 
 pub(super) const OPEN_STORE_RULE: Rule = Rule {
     code: "L0709",
-    ensures: "Warn of a store that anybody can write to, because it has no passwords and accepts plaintext.",
+    ensures: "Ensure nobody can write to PostgreSQL's etcd without a certificate, and warn of any other open etcd or Consul.",
     explain: r"etcd and Consul have no passwords. They keep writers out by TLS, so they require it whatever `.encryption(…)` says.
-`encryption_of` with a lower state opens such a store to every container that reaches it. Patroni runs commands that it finds in etcd,
-as the user `postgres`.
+`encryption_of` with a lower state opens such a store to every container that reaches it.
 
-Remove the line, and `cargo xtask rollout` closes the store while clients write. Keep it only on the way there, if you deploy one
-state at a time, or for a store that applications without a certificate have for themselves.",
+Patroni runs commands that it finds in etcd, as the user `postgres`, so opening the etcd of a `Patroni` or `Citus` is an error.
+Remove the line, and `cargo xtask rollout` closes the store while clients write.
+
+A `Service` has no credential for either store. If it has to write to one, give it a store of its own, and accept the warning.",
     source: "etcd, Transport security model; Consul, security model; Patroni, Security Considerations: protecting DCS",
     check: Check::Described(check_open_stores),
 };
@@ -62,16 +63,27 @@ state at a time, or for a store that applications without a certificate have for
 fn check_open_stores(view: &View<'_>, report: &mut Report) {
     for (name, state) in &view.cluster.encryption_of {
         let is_open = find_component(view, name).is_some_and(Component::is_open_without_tls);
-        if is_open && state.value.allows_plain() {
-            report.push(
-                OPEN_STORE_RULE
-                    .warning(format!(
-                        "any container that reaches `{name}` can write to it"
-                    ))
-                    .primary(state.origin.clone(), "without TLS, it has no login")
-                    .help("remove the line"),
-            );
+        if !is_open || !state.value.allows_plain() {
+            continue;
         }
+        let title = format!("any container that reaches `{name}` can write to it");
+        // A rollout to TLS passes through the open states.
+        let controlled = view.cluster.controlled_through(name);
+        let label = "without TLS, it has no login";
+        report.push(match controlled.filter(|_| !view.cluster.is_variant) {
+            Some(component) => {
+                let Setting { value, origin } = &component.meta().name;
+                OPEN_STORE_RULE
+                    .error(format!("{title}, and so control `{value}`"))
+                    .primary(state.origin.clone(), label)
+                    .secondary(origin.clone(), format!("it runs commands that it finds in `{name}`"))
+                    .help(format!("remove the line, and deploy with `cargo xtask rollout`, which closes `{name}` while clients write; give clients without a certificate a store of their own"))
+            }
+            None => OPEN_STORE_RULE
+                .warning(title)
+                .primary(state.origin.clone(), label)
+                .help("remove the line"),
+        });
     }
 }
 

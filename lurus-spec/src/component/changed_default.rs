@@ -18,8 +18,8 @@ pub struct ChangedDefault {
     pub before: &'static str,
     /// The new default, likewise.
     pub after: &'static str,
-    /// The call that keeps the old value: `.session_mode(false)`.
-    pub keep_call: Cow<'static, str>,
+    /// The call that keeps the old value: `.session_mode(false)`. `None` if `check` refuses that value.
+    pub keep_call: Option<Cow<'static, str>>,
     /// What clients will notice, as a part of a sentence.
     pub effect: &'static str,
     /// Whether it could lock clients out or starve them. `gen` then stops until the author keeps the old value or consents to the new one.
@@ -40,9 +40,11 @@ impl ChangedDefault {
         let before = cluster.encryption.as_ref();
         let before = before.map_or(Encryption::Off, |set| set.value);
         let handle = store.as_str().replace('-', "_");
+        let keep_call = format!("cluster.encryption_of(&{handle}, Encryption::{before:?})");
+        let may_stay_open = cluster.controlled_through(store).is_none();
         Vec::from_iter(before.allows_plain().then(|| Self {
             before: before.as_str(),
-            keep_call: format!("cluster.encryption_of(&{handle}, Encryption::{before:?})").into(),
+            keep_call: may_stay_open.then(|| keep_call.into()),
             effect,
             needs_consent,
             ..TLS_CHANGE
@@ -55,7 +57,7 @@ const TLS_CHANGE: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: Encryption::Off.as_str(),
     after: Encryption::Required.as_str(),
-    keep_call: Cow::Borrowed(".encryption(Encryption::Off)"),
+    keep_call: Some(Cow::Borrowed(".encryption(Encryption::Off)")),
     effect: "stores then refuse plaintext, and clients need the cluster's CA certificate; only `rollout` gets there without an outage",
     needs_consent: true,
 };
@@ -65,7 +67,7 @@ const JOURNAL_CHANGE: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "0B",
     after: "2GiB",
-    keep_call: Cow::Borrowed(".journal(\"0B\")"),
+    keep_call: Some(Cow::Borrowed(".journal(\"0B\")")),
     effect: "on hosts, members then log to the journal, and each gets a new container once",
     needs_consent: false,
 };
@@ -75,7 +77,9 @@ const RUNBOOK_CHANGE: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "English, Chinese",
     after: "English",
-    keep_call: Cow::Borrowed(".book(Language::English).book(Language::Chinese)"),
+    keep_call: Some(Cow::Borrowed(
+        ".book(Language::English).book(Language::Chinese)",
+    )),
     effect: "the Chinese pages of the runbook are then deleted",
     needs_consent: false,
 };
@@ -106,7 +110,7 @@ impl Cluster {
             since: "0.8.0",
             before: "false",
             after: "true",
-            keep_call: Cow::Owned(format!("cluster.connection_files(&{variable})")),
+            keep_call: Some(Cow::Owned(format!("cluster.connection_files(&{variable})"))),
             effect: "a service's files in `connections/` are then deleted, unless the description asks for them",
             needs_consent: false,
         })

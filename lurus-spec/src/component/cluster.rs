@@ -319,6 +319,12 @@ impl Cluster {
         (self.tls_support(component) == Speaks::Tls).then_some(component)
     }
 
+    /// A component that has this one as its [control store](Component::control_store).
+    pub(crate) fn controlled_through(&self, store: &Name) -> Option<&dyn Component> {
+        let mut all = self.components.iter().map(AsRef::as_ref);
+        all.find(|component| component.control_store() == Some(store))
+    }
+
     /// The statement that decides the encryption of a component; `None` if the default does, or if the component cannot serve TLS.
     pub(crate) fn explicit_encryption(&self, name: &Name) -> Option<&Setting<Encryption>> {
         let needs_tls = self.store(name)?.is_open_without_tls();

@@ -164,6 +164,11 @@ pub trait Component: Settings + Any + fmt::Debug + Sync {
         false
     }
 
+    /// The store whose writers control this component, because it runs commands that it finds there. Such a store may not be open.
+    fn control_store(&self) -> Option<&Name> {
+        None
+    }
+
     /// Texts that setters rejected because they do not parse: those of the component itself, and those of values that
     /// have their own setters.
     ///

@@ -91,7 +91,10 @@ impl Entry {
                 true => Some(OptionCost::DataDanger),
                 false => self.cost,
             },
-            instead: Some(format!("{effect}; `{keep_call}` keeps the old value")),
+            instead: Some(match keep_call {
+                Some(call) => format!("{effect}; `{call}` keeps the old value"),
+                None => (*effect).to_owned(),
+            }),
             changed_default: Some(self.default.clone()),
         }
     }
@@ -100,13 +103,14 @@ impl Entry {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::component::Component as _;
     use crate::fixture::{NODES, cluster};
     use crate::migrations::settings::UNVERSIONED_RELEASE;
     use crate::model::{Encryption, Setting};
     use crate::product::consul::Consul;
-    use crate::product::etcd::Etcd;
+    use crate::product::etcd::{Etcd, EtcdRef};
     use crate::product::pgbouncer::PgBouncer;
-    use crate::product::postgres::ManagedPostgres;
+    use crate::product::postgres::{Citus, ManagedPostgres, Patroni};
     use crate::product::redis::Redis;
 
     fn record(pool: Option<PgBouncer>) -> Record {
@@ -163,6 +167,28 @@ mod tests {
                 "{before:?} → {after:?}"
             );
         }
+    }
+
+    #[test]
+    fn no_call_is_offered_that_would_open_the_etcd_of_postgres() {
+        let keep_call = |add_client: fn(&mut Cluster, &EtcdRef)| {
+            let (mut cluster, etcd) = (cluster(), Etcd::new("etcd").on(NODES));
+            let reference = cluster.add(etcd.clone());
+            add_client(&mut cluster, &reference);
+            etcd.changed_defaults(&cluster).remove(0).keep_call
+        };
+        assert_eq!(
+            keep_call(|_, _| {}).as_deref(),
+            Some("cluster.encryption_of(&etcd, Encryption::Off)")
+        );
+        assert_eq!(
+            keep_call(|cluster, etcd| _ = cluster.add(Patroni::new("pg").etcd(etcd))),
+            None
+        );
+        assert_eq!(
+            keep_call(|cluster, etcd| _ = cluster.add(Citus::new("pg").etcd(etcd))),
+            None
+        );
     }
 
     #[test]

@@ -58,7 +58,9 @@ fn cluster() -> Cluster {
         .encryption(Encryption::Off);
     cluster.omit(TargetFeature::Hosts, "local");
     let etcd = cluster.add(Etcd::new("etcd").on(on()));
-    cluster.accept("L0709", "a script of `--plan` takes no passes");
+    // `run.sh` tests an ordinary rollout, so etcd stays as in the first pass of an upgrade. `encryption.sh` takes the other passes.
+    cluster.is_variant = true;
+    cluster.accept("L0709", "only the test reaches it");
     cluster.encryption_of(&etcd, Encryption::Off);
     let mut postgres = Patroni::new("pg")
         .on(on())

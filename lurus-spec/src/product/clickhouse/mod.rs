@@ -363,7 +363,7 @@ impl Component for ClickHouse {
             since: "0.8.0",
             before: "false",
             after: "true",
-            keep_call: Cow::Borrowed(".fsync(false)"),
+            keep_call: Some(Cow::Borrowed(".fsync(false)")),
             effect: "rows are then flushed to disk before their insert is acknowledged, so small inserts are slower",
             needs_consent: false,
         }))

@@ -50,7 +50,7 @@ In a component of your own, set `tls` of the workload to `Tls::client_with_certi
 with `Tls::CHAIN` and `Tls::KEY`, and set `presents_certificate` in its declaration. A certificate gives full access to etcd, and
 Patroni runs commands that it finds there, as the user `postgres`. So give an application an etcd of its own.
 
-A `Service` has no certificate. `cluster.encryption_of(&etcd, Encryption::Accepted)` opens its etcd to every client.",
+A `Service` has no certificate. `cluster.encryption_of(&etcd, Encryption::Accepted)` opens such an etcd to every client.",
     source: "etcd, Transport security model: client-cert-auth; Patroni, Security Considerations: protecting DCS",
     check: Check::Described(check_client_certificates),
 };

@@ -10,7 +10,7 @@ const SYNC: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "10s",
     after: "always",
-    keep_call: Cow::Borrowed(r#".sync_interval("10s")"#),
+    keep_call: Some(Cow::Borrowed(r#".sync_interval("10s")"#)),
     effect: "each message is then flushed to disk before it is acknowledged, so publishing is slower",
     needs_consent: false,
 };
@@ -21,7 +21,7 @@ const DISCARD: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "old",
     after: "new",
-    keep_call: Cow::Borrowed(".discard(Discard::Old)"),
+    keep_call: Some(Cow::Borrowed(".discard(Discard::Old)")),
     effect: "a stream without `.max_bytes(…)` then rejects messages at 1GiB, instead of deleting the oldest",
     needs_consent: false,
 };
@@ -31,7 +31,7 @@ const DIRECT_READS: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "true",
     after: "false",
-    keep_call: Cow::Borrowed(".direct_reads(true)"),
+    keep_call: Some(Cow::Borrowed(".direct_reads(true)")),
     effect: "reads of a bucket then see every acknowledged write, but fail in clients that have it open until they are restarted",
     needs_consent: true,
 };

@@ -350,7 +350,7 @@ pub(super) fn changed_default(nginx: &Nginx) -> Option<ChangedDefault> {
         since: "0.8.0",
         before: "open",
         after: "guarded",
-        keep_call: calls.join(", ").into(),
+        keep_call: Some(calls.join(", ").into()),
         effect: "a route below a guarded one then inherits its guards, and refuses clients such as a webhook's sender",
         needs_consent: true,
     })

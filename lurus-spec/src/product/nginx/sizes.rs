@@ -27,7 +27,7 @@ pub(super) const BUFFER_DEFAULT_CHANGE: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "false",
     after: "true",
-    keep_call: Cow::Borrowed(".buffer_in_memory()"),
+    keep_call: Some(Cow::Borrowed(".buffer_in_memory()")),
     effect: "slow uploads and downloads and the access log then use the host's disk",
     needs_consent: false,
 };

@@ -62,10 +62,13 @@ pub(super) fn changed_default_finding(cluster: &str, change: &Change) -> Option<
     let title = format!("Lurus {since} changes a default of {owner}");
     let label = format!("`{option}` is not set, so it goes from {before} to {after}");
     let finding = Diagnostic::error(None, title).primary(change.origin.clone()?, label);
-    Some(finding.note(*effect).help(format!(
-        "to keep the old value, write `{keep_call}`; to take the new one, run `{}`",
-        allow_command([cluster])
-    )))
+    let allow = allow_command([cluster]);
+    Some(finding.note(*effect).help(match keep_call {
+        Some(call) => {
+            format!("to keep the old value, write `{call}`; to take the new one, run `{allow}`")
+        }
+        None => format!("the old value cannot be kept; to take the new one, run `{allow}`"),
+    }))
 }
 
 impl Effects {

@@ -69,7 +69,7 @@ impl Rollout<'_> {
         if is_script && passes.len() > 1 {
             refuse(vec![format!(
                 "a script takes one step of encryption, and {} needs {}: \
-                 describe the first one alone ({}), or leave out `--plan`",
+                 leave out `--plan`, or describe the first one alone ({})",
                 self.plan.folder,
                 passes.len(),
                 first.text()

@@ -370,6 +370,10 @@ impl Component for Citus {
         Speaks::Tls
     }
 
+    fn control_store(&self) -> Option<&Name> {
+        self.etcd.as_ref().map(|set| set.value.name())
+    }
+
     fn encryption_steps(&self, lowering: &Lowering<'_>) -> EncryptionState {
         let groups: Vec<Name> = self
             .group_numbers()

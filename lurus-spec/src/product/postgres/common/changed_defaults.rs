@@ -12,7 +12,9 @@ const BOUND_VALUES: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "-1",
     after: "0",
-    keep_call: Cow::Borrowed(".parameter(\"log_parameter_max_length\", \"-1\")"),
+    keep_call: Some(Cow::Borrowed(
+        ".parameter(\"log_parameter_max_length\", \"-1\")",
+    )),
     effect: "slow statements are then logged without their bound values",
     needs_consent: false,
 };
@@ -22,7 +24,7 @@ const SOURCE: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "require",
     after: "verify-full",
-    keep_call: Cow::Borrowed(".source(\"…?sslmode=require\")"),
+    keep_call: Some(Cow::Borrowed(".source(\"…?sslmode=require\")")),
     effect: "a move then stalls unless its source has a certificate from a public CA, or from that of `.source_ca(…)`",
     needs_consent: true,
 };
@@ -32,7 +34,7 @@ const LOCK_QUEUE: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "0s",
     after: "3s",
-    keep_call: Cow::Borrowed(".lock_queue_timeout(\"0s\")"),
+    keep_call: Some(Cow::Borrowed(".lock_queue_timeout(\"0s\")")),
     effect: "a statement such as `ALTER TABLE` is then canceled if it waits longer for a lock while queries queue up behind it",
     needs_consent: false,
 };
@@ -42,7 +44,7 @@ const QUERY_STATISTICS: ChangedDefault = ChangedDefault {
     since: "0.8.0",
     before: "false",
     after: "true",
-    keep_call: Cow::Borrowed(".query_statistics(false)"),
+    keep_call: Some(Cow::Borrowed(".query_statistics(false)")),
     effect: "the servers then load `pg_stat_statements`",
     needs_consent: false,
 };
@@ -53,7 +55,7 @@ pub(in crate::product) const PATRONI_STRICT_MODE: ChangedDefault = ChangedDefaul
     since: "0.8.0",
     before: "false",
     after: "true",
-    keep_call: Cow::Borrowed(".synchronous_strict(false)"),
+    keep_call: Some(Cow::Borrowed(".synchronous_strict(false)")),
     effect: "commits then wait while no standby streams",
     needs_consent: false,
 };
@@ -64,7 +66,7 @@ pub(in crate::product) const STREAMING_SYNCHRONOUS: ChangedDefault = ChangedDefa
     since: "0.8.0",
     before: "false",
     after: "true",
-    keep_call: Cow::Borrowed(".synchronous(false)"),
+    keep_call: Some(Cow::Borrowed(".synchronous(false)")),
     effect: "each commit then waits for a standby, also while none streams",
     needs_consent: false,
 };

@@ -363,6 +363,10 @@ impl Component for Patroni {
         Speaks::Tls
     }
 
+    fn control_store(&self) -> Option<&Name> {
+        self.etcd.as_ref().map(|set| set.value.name())
+    }
+
     fn encryption_steps(&self, lowering: &Lowering<'_>) -> EncryptionState {
         tls::encryption_state(std::slice::from_ref(&self.meta.name.value), lowering)
     }

@@ -61,7 +61,7 @@ impl AppendSync {
             since: "0.8.0",
             before: "everysec",
             after: "always",
-            keep_call: Cow::Borrowed(".append_sync(AppendSync::EverySecond)"),
+            keep_call: Some(Cow::Borrowed(".append_sync(AppendSync::EverySecond)")),
             effect: "each write is then flushed to disk before it is acknowledged, so writes are slower",
             needs_consent: false,
         }))
