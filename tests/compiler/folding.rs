@@ -45,7 +45,7 @@ fn copies_and_programs_are_folded_but_no_file_of_the_user() {
         ("/node-1/rollout.sh", true),
         ("/node-1/lib/", true),
         ("/hold.lua", true),
-        ("/promtool.tests.yml", true),
+        ("/hosts/promtool.", true),
         ("/.gitattributes", false),
         ("/settings.txt", false),
         ("/guarantees.txt", false),

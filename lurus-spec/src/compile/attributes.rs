@@ -17,13 +17,12 @@ pub(super) const FILE_NAME: &str = ".gitattributes";
 const GENERATED_ATTRIBUTES: &str = "linguist-generated gitlab-generated";
 const NOT_GENERATED_ATTRIBUTES: &str = "-linguist-generated -gitlab-generated";
 
-/// What is folded in the directories of built-in members: programs, dashboards, and the tests of alert rules.
+/// What is folded in the directories of built-in members: programs and dashboards.
 const BOILERPLATE: &[(&str, &str)] = &[
     ("*", ".sh"),
     ("*", ".py"),
     ("*", ".lua"),
     ("grafana-dashboards", ".json"),
-    ("prometheus-rules", ".tests.yml"),
 ];
 
 /// The exceptions: users' rules and dashboards, and the scripts that hold streams, the retention of logs, shards, the primary and migrations.
@@ -45,7 +44,12 @@ pub(super) fn file(cluster: &Cluster, plans: &BTreeMap<&'static str, Plan>) -> F
         format!("* {NOT_GENERATED_ATTRIBUTES}"),
     ];
     let root = hosts.map_or("/local", |_| "/hosts/*");
-    for pattern in ["/README.zh.md", "/book/**/*.zh.md", "/k3s/*.sh"] {
+    for pattern in [
+        "/README.zh.md",
+        "/book/**/*.zh.md",
+        "/k3s/*.sh",
+        "/*/*.tests.yml",
+    ] {
         lines.push(format!("{pattern} {GENERATED_ATTRIBUTES}"));
     }
     lines.push(format!("{root}/*.sh {GENERATED_ATTRIBUTES}"));

@@ -403,8 +403,8 @@ pub struct ConfigFile {
     pub body: Body,
     /// The cost of changing its content.
     pub cost: Cost,
-    /// Whether only a tool reads it, to check the other files, and no member does. Such a file is placed where
-    /// operators find it, not where only members look.
+    /// Whether only a tool reads it, to check the other files, and no member does. The Docker targets write such a file once, in
+    /// their own folder, so its name has to be unique in the cluster.
     pub for_tools: bool,
 }
 
@@ -420,7 +420,7 @@ impl ConfigFile {
     }
 
     /// A file that only a tool reads, to check the other files.
-    pub fn for_tools(name: impl Into<Cow<'static, str>>, body: Body) -> Self {
+    pub(crate) fn for_tools(name: impl Into<Cow<'static, str>>, body: Body) -> Self {
         Self {
             for_tools: true,
             ..Self::new(name, body, Cost::Nothing)

@@ -247,9 +247,7 @@ pub(super) fn effects(
                 is_told = !impact.workloads.is_empty() && impact.workloads.iter().all(is_new);
                 for (cost, keys) in costs(diff, impact) {
                     // Such a file needs no step because its readers load it on each use.
-                    let is_applied = cost == Cost::Nothing
-                        && impact.cost == Cost::Nothing
-                        && !is_rule_test(path);
+                    let is_applied = cost == Cost::Nothing && impact.cost == Cost::Nothing;
                     is_told |= cost != Cost::Nothing;
                     for workload in &impact.workloads {
                         if is_applied && !is_new(workload) && !old.is_empty() {
@@ -499,11 +497,6 @@ pub(super) fn texts(lines: &[Line]) -> Vec<String> {
     lines
         .map(|line| format!("{}: {}", line.severity, line.text))
         .collect()
-}
-
-/// Whether only `verify` reads a file, although it is in a member's folder.
-pub(super) fn is_rule_test(path: &str) -> bool {
-    path.ends_with(".tests.yml")
 }
 
 #[cfg(test)]

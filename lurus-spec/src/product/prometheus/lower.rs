@@ -11,7 +11,7 @@ use crate::plan::{
 };
 use crate::product::common::probe;
 use crate::product::prometheus::{DEFAULT_MEMORY, Prometheus, WEB, jobs, rules, tokens};
-use crate::yaml::{Node, map, seq};
+use crate::yaml::{Node, commented, map, seq};
 
 const CONFIG: &str = "/etc/prometheus";
 const RULES: &str = "/etc/prometheus-rules";
@@ -36,9 +36,8 @@ pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Wor
         format!("--web.external-url=http://{}:{port}", Symbol::OwnAddress),
     ];
     let reload = || Cost::Reload("kill -HUP 1".to_owned());
-    let mut rule_files = rules::files(prometheus, lowering);
-    let tests = rule_files.remove(rules::TESTS_FILE);
-    let tests = tests.map(|body| ConfigFile::for_tools(rules::TESTS_FILE, body));
+    let (rule_files, tests) = rules::files(prometheus, lowering);
+    let tests = ConfigFile::for_tools(format!("promtool.{}.tests.yml", meta.name.value), tests);
     let names = seq(rule_files.keys().map(|name| format!("{RULES}/{name}")));
     let files = rule_files
         .into_iter()
@@ -59,7 +58,7 @@ pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Wor
             },
             ConfigDir {
                 mount: checked(RULES),
-                files: files.chain(tests).collect(),
+                files: files.chain([tests]).collect(),
             },
         ],
         volumes: vec![Volume {
@@ -143,11 +142,10 @@ fn configuration(prometheus: &Prometheus, lowering: &Lowering<'_>, rule_files: N
         let login = entry.and_then(|(group, _)| tokens::basic_auth(group, lowering));
         let members = map([("static_configs", seq([map([("targets", targets)])]))])
             .with_some("basic_auth", login);
-        // Both servers of a pair send each alert. Without the server's name, Alertmanager treats the two as one.
         let unnamed = map([("regex", "replica"), ("action", "labeldrop")]);
         map([
-            ("alert_relabel_configs", seq([unnamed])),
-            ("alertmanagers", seq([members])),
+            (commented("alert_relabel_configs", "Every server sends each alert. Without the server's name, Alertmanager treats them as one."), seq([unnamed])),
+            (commented("alertmanagers", "Each gets every alert, without a load balancer. They agree on which of them notifies."), seq([members])),
         ])
     });
     let jobs = match &prometheus.federating {
@@ -168,5 +166,8 @@ fn configuration(prometheus: &Prometheus, lowering: &Lowering<'_>, rule_files: N
         ("rule_files", rule_files),
     ])
     .with_some("alerting", alerting)
-    .with("scrape_configs", seq(jobs))
+    .with(
+        commented("scrape_configs", "Derived from the description. The label `instance` names the member, also where an exporter answers for it."),
+        seq(jobs),
+    )
 }

@@ -14,9 +14,6 @@ use crate::plan::Body;
 use crate::product::prometheus::{Prometheus, instances, monitoring, producers};
 use crate::yaml::{Node, map, seq};
 
-/// The file of tests, which no server reads. No component can have this name.
-pub(super) const TESTS_FILE: &str = "promtool.tests.yml";
-
 /// Groups of rules by the file that holds them, with the component that they are about.
 type RuleGroupsByFile<'a> = BTreeMap<String, (Name, Cow<'a, [RuleGroup]>)>;
 
@@ -56,8 +53,11 @@ impl Runbook {
     }
 }
 
-/// All rule files, and the file of tests.
-pub(super) fn files(prometheus: &Prometheus, lowering: &Lowering<'_>) -> BTreeMap<String, Body> {
+/// All rule files by name, and the file of their tests.
+pub(super) fn files(
+    prometheus: &Prometheus,
+    lowering: &Lowering<'_>,
+) -> (BTreeMap<String, Body>, Body) {
     let declared = component_rules(prometheus, lowering);
     let linked = Vec::from_iter(declared.iter().map(|(name, (component, groups))| {
         let runbook = Runbook::of(prometheus, lowering.target(), component);
@@ -83,11 +83,10 @@ pub(super) fn files(prometheus: &Prometheus, lowering: &Lowering<'_>) -> BTreeMa
             Body::yaml(rest.as_ref().unwrap_or(rules).normalized()),
         )
     });
-    let mut files: BTreeMap<String, Body> = component_groups.chain(team_rules).collect();
+    let files: BTreeMap<String, Body> = component_groups.chain(team_rules).collect();
     let groups = linked.iter().map(|(_, groups, runbook)| (*groups, runbook));
     let tests = Body::yaml(tests(files.keys(), groups));
-    files.insert(TESTS_FILE.to_owned(), tests);
-    files
+    (files, tests)
 }
 
 /// The rules of components that the servers evaluate.

@@ -26,6 +26,8 @@ fn monitored_cluster(prometheus: impl FnOnce(Prometheus) -> Prometheus) -> Clust
     cluster
 }
 
+const TESTS: &str = "hosts/promtool.prometheus.tests.yml";
+
 /// A rule file of the first server.
 fn rules(cluster: &Cluster, of: &str) -> String {
     let folder = "hosts/node-1/config/prometheus-1/prometheus-rules";
@@ -71,7 +73,7 @@ fn servers_differ_in_their_names_only() {
     let named = of(1, "prometheus/prometheus.yml")
         .replace("replica: prometheus-1", "replica: prometheus-2");
     assert_eq!(named, of(2, "prometheus/prometheus.yml"));
-    for rules in ["hosts.yml", "prometheus.yml", "promtool.tests.yml"] {
+    for rules in ["hosts.yml", "prometheus.yml"] {
         let rules = format!("prometheus-rules/{rules}");
         assert_eq!(of(1, &rules), of(2, &rules));
     }
@@ -105,11 +107,24 @@ fn alerts_link_to_the_runbook_where_there_is_one() {
 }
 
 #[test]
+fn the_tests_of_the_rules_stand_once_for_each_target_and_on_no_host() {
+    let compiled = crate::compile::compile(&monitored_cluster(|prometheus| prometheus)).unwrap();
+    let paths = compiled.tree.iter().map(|(path, _)| path.as_str());
+    assert_eq!(
+        Vec::from_iter(paths.filter(|path| path.ends_with(".tests.yml"))),
+        [
+            "test/hosts/promtool.prometheus.tests.yml",
+            "test/local/promtool.prometheus.tests.yml"
+        ]
+    );
+}
+
+#[test]
 fn what_alerts_say_of_series_arrives_as_it_was_written() {
     let cluster = monitored_cluster(|prometheus| prometheus);
     let hosts = rules(&cluster, "hosts");
     assert!(hosts.contains("{{ $labels.mountpoint }}"), "{hosts}");
-    let tests = rules(&cluster, "promtool.tests");
+    let tests = file(&cluster, TESTS);
     assert!(!tests.contains("$labels"), "{tests}");
     for sentence in [
         "/ on h has less than 10 % free disk space",
@@ -151,7 +166,7 @@ fn files_of_the_team_are_evaluated_with_those_of_components() {
     let team = RuleFile::new("spec/rules/team.yml", text);
     let cluster = monitored_cluster(|prometheus| prometheus.rule_files([team]));
     assert!(rules(&cluster, "own.team").contains("record: \"job:up:min\""));
-    assert!(rules(&cluster, "promtool.tests").contains("- own.team.yml\n"));
+    assert!(file(&cluster, TESTS).contains("- own.team.yml\n"));
     let configuration = "hosts/node-1/config/prometheus-1/prometheus/prometheus.yml";
     let listed = "- /etc/prometheus-rules/own.team.yml\n";
     assert!(file(&cluster, configuration).contains(listed));

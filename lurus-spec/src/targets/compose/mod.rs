@@ -53,9 +53,11 @@ pub(super) struct DeployedMember<'a> {
 /// one engine, checks every five seconds keep two cores busy.
 const MIN_INTERVAL: Duration = Duration::secs(10);
 
-/// The second line of a host's Compose file.
+/// What a host's Compose file says below its first line.
 const DEPLOY_HINT: &str = "\nDeploy a change with apply.sh beside this file, or with `cargo xtask rollout`: \
-    `docker compose up` does not reload, migrate or wait for replicas.";
+    `docker compose up` does not reload, migrate or wait for replicas.\n\
+    Some health checks run rarely and fail at the first miss, to save CPU time: Docker restarts no unhealthy container, and a rollout runs the check itself.\n\
+    A service's `config` label is a digest of the files that it reads only at startup, so that a change of them recreates the container.";
 
 /// How a changed file reaches a running member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -232,6 +234,25 @@ fn is_scheduled(plan: &Plan, member: &Member) -> bool {
 fn concat_args<'a>(head: &[&'a str], args: &'a [String]) -> Vec<&'a str> {
     let args = args.iter().map(String::as_str);
     head.iter().copied().chain(args).collect()
+}
+
+/// Writes the files that no member reads into the target's own folder, which no host gets.
+pub(super) fn write_tool_files(
+    tree: &mut FileTree,
+    plan: &Plan,
+    fill_symbol: &dyn Fn(&Member, &Symbol) -> String,
+) {
+    for workload in &plan.workloads {
+        let Some(first) = workload.members.first() else {
+            continue;
+        };
+        let files = workload.config_of(first).flat_map(|dir| &dir.files);
+        for file in files.filter(|file| file.for_tools) {
+            let fill = |symbol: &Symbol| fill_symbol(first, symbol);
+            let text = render_file(&plan.cluster, &file.body, fill);
+            tree.add(file.name.to_string(), File::text(text));
+        }
+    }
 }
 
 /// The services of workloads whose members differ in nothing but their symbols, as they were printed for the first member.
@@ -424,7 +445,8 @@ impl DeployedMember<'_> {
         let programs = self.programs();
         for dir in self.workload.config_of(self.member) {
             let entrypoint = programs.map(|programs| programs.script(dir));
-            for file in dir.files.iter().chain(&entrypoint) {
+            let read = dir.files.iter().filter(|file| !file.for_tools);
+            for file in read.chain(&entrypoint) {
                 let path = format!("{}/{}", config_path(reader, &dir.mount), file.name);
                 let shared = programs.and_then(|programs| programs.path(dir, file));
                 let fill = |symbol: &Symbol| (self.fill_symbol)(self.member, symbol);

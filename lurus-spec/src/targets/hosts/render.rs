@@ -6,7 +6,9 @@ use crate::file_tree::{File, FileTree, TreePath};
 use crate::literal::HostName;
 use crate::plan::{Cost, Index, Member, Plan, Symbol, Text, Workload};
 use crate::targets::clients::{CLIENTS, render_clients};
-use crate::targets::compose::{Delivery, DeployedMember, Scripts, Services, write_compose_file};
+use crate::targets::compose::{
+    Delivery, DeployedMember, Scripts, Services, write_compose_file, write_tool_files,
+};
 use crate::targets::hosts::firewall::Firewall;
 use crate::targets::hosts::machine::machines;
 use crate::targets::hosts::symbols::fill_symbol;
@@ -71,6 +73,7 @@ pub(super) fn render(plan: &Plan) -> FileTree {
     if let Some(config) = ssh_config::file(plan) {
         tree.add(ssh_config::FILE_NAME, config);
     }
+    write_tool_files(&mut tree, plan, &fill);
     tree.add(
         CLIENTS,
         render_clients(plan, &index, &fill, &plan.floating_ips),

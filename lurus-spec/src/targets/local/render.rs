@@ -6,7 +6,9 @@ use crate::file_tree::{File, FileTree, header};
 use crate::literal::Name;
 use crate::plan::{Member, Plan, Symbol, Workload};
 use crate::targets::clients::{CLIENTS, render_clients};
-use crate::targets::compose::{Delivery, DeployedMember, Scripts, write_compose_file};
+use crate::targets::compose::{
+    Delivery, DeployedMember, Scripts, write_compose_file, write_tool_files,
+};
 use crate::targets::local::docker_host::{DockerHost, file_name};
 use crate::targets::local::{ROOT_FILE, machine, secrets, startup};
 use crate::yaml::{Node, document, map, seq};
@@ -48,6 +50,7 @@ pub(super) fn render(plan: &Plan) -> FileTree {
     scripts.add_to(&mut tree);
     super::migration::add_scripts(&mut tree, plan, &engine);
     let fill = |member: &Member, symbol: &Symbol| engine.resolve_symbol(member, symbol);
+    write_tool_files(&mut tree, plan, &fill);
     tree.add(CLIENTS, render_clients(plan, &engine.index, &fill, &[]));
     tree
 }

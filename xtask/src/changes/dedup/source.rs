@@ -13,7 +13,7 @@ use super::recipient::Recipient;
 use super::renumbered::mask_numbers;
 use crate::changes::Report;
 use crate::changes::cause::{Components, components};
-use crate::changes::effect::{DIGEST_LABEL_SUFFIX, is_rule_test};
+use crate::changes::effect::DIGEST_LABEL_SUFFIX;
 use crate::repo::sync::{Comparison, FileDiff};
 
 /// The targets, from the one that is most likely production.
@@ -233,9 +233,10 @@ impl<'a> Target<'a, '_> {
             && diff.after.is_some()
             && !self.report.upgrades_lurus(self.cluster);
         let is_dashboard = path.contains("-dashboards/");
+        let is_rule_test = path.ends_with(".tests.yml");
         if is_own || (name.starts_with("own.") && !is_script) {
             Class::Own
-        } else if (is_script && !has_values) || is_dashboard || is_rule_test(path) {
+        } else if (is_script && !has_values) || is_dashboard || is_rule_test {
             Class::Program
         } else {
             Class::Configuration

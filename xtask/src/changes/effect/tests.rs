@@ -64,13 +64,11 @@ fn files_cost_what_their_component_says() {
             diff("config/a-2/a.conf", "a-2", Cost::Reload("HUP".into())),
             diff("config/b/b.conf", "b", Cost::DataDanger("emptied".into())),
             diff("config/a-3/grants.sql", "a-3", Cost::Nothing),
-            diff("config/b/rules.tests.yml", "b", Cost::Nothing),
         ],
         &[
             "danger: b (b.conf): emptied",
             "reload: a-1, a-2 (a.conf): HUP",
             "apply: a-3 (grants.sql): takes effect without a restart",
-            "no effect: config/b/rules.tests.yml",
         ],
     );
 }

@@ -81,6 +81,8 @@ pub(super) enum Checks {
 pub(super) enum Subject {
     /// A file, by its path in the container.
     File(String),
+    /// A file of tests on this machine, and the container's folder with the files that they test.
+    Tests(Utf8PathBuf, &'static str),
     Command,
 }
 
@@ -109,7 +111,7 @@ pub(super) struct Case<'a> {
     pub(super) artifact: String,
     /// The checked file, or the file that contains the checked command.
     pub(super) file: Utf8PathBuf,
-    /// The path of the checked file in the service's container.
+    /// The path of the checked file in the service's container; for tests, that of the tested folder.
     pub(super) container_path: Option<String>,
     /// The service that reads the file. Its image may run the check.
     pub(super) service: Option<&'a Service>,

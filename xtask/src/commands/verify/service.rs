@@ -25,6 +25,7 @@ pub(super) struct Service {
     /// The compose file, absolute.
     pub(super) file: Utf8PathBuf,
     pub(super) name: String,
+    pub(super) component: Option<String>,
     pub(super) image: String,
     /// The Dockerfile of its image, if that is built.
     pub(super) dockerfile: Option<Utf8PathBuf>,
@@ -54,6 +55,7 @@ impl Project {
         let services = read.services.iter().map(|(name, service)| Service {
             file: file.to_owned(),
             name: name.clone(),
+            component: service.component().map(str::to_owned),
             image: with_placeholders(service.image()),
             dockerfile: service.0["build"]["context"]
                 .as_str()

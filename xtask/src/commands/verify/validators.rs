@@ -119,13 +119,14 @@ const INVENTORY: Validator = Validator {
 
 impl Case<'_> {
     /// Cases with equal values have the same answer. Only tests of alerts have a value: they are slow, read only the
-    /// files next to them, and are the same for every Prometheus of a cluster.
+    /// rule files, and are the same for every Prometheus of a cluster.
     pub(super) fn cache_key(&self) -> Option<CacheKey> {
         if self.validator.label != prometheus::TESTS.label {
             return None;
         }
-        let mut files = BTreeMap::new();
-        for entry in self.file.parent()?.read_dir_utf8().ok()? {
+        let rules = self.service?.host_path(self.container_path.as_ref()?)?;
+        let mut files = BTreeMap::from([(String::new(), fs::read(&self.file).ok()?)]);
+        for entry in rules.read_dir_utf8().ok()? {
             let path = entry.ok()?.into_path();
             files.insert(path.file_name()?.to_owned(), fs::read(&path).ok()?);
         }
@@ -170,6 +171,10 @@ pub(super) fn cases<'a>(
                         file,
                         None,
                     )
+                }
+                Some(Subject::Tests(file, inside)) => {
+                    let artifact = format!("{} {}", display_path(&file), service.name);
+                    (artifact, file, Some(inside.to_owned()))
                 }
                 Some(Subject::File(inside)) => {
                     let Some(file) = service.host_path(&inside) else {

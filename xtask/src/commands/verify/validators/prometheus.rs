@@ -1,12 +1,15 @@
 //! `promtool` checks the configuration of Prometheus with all rule files, and runs the tests of the rules. `amtool` checks
 //! the configuration of Alertmanager.
 
-use camino::absolute_utf8;
+use camino::{Utf8Path, absolute_utf8};
 use fs_err as fs;
 
 use super::{DEFAULTS, rule_tests, to_strings};
 use crate::commands::verify::case::{Checks, Subject, Validator};
 use crate::commands::verify::service::Service;
+
+/// Where a server has its rule files.
+const RULES: &str = "/etc/prometheus-rules";
 
 /// The configuration, and the rule files that it names.
 pub(super) const CONFIGURATION: Validator = Validator {
@@ -32,20 +35,28 @@ pub(super) const TESTS: Validator = Validator {
     programs: &["promtool"],
     install_hint: "promtool, which comes with Prometheus",
     checks: Checks::Services(|service| {
-        service
-            .mounted_file("promtool.tests.yml")
-            .map(Subject::File)
+        service.host_path(RULES)?;
+        let name = format!("promtool.{}.tests.yml", service.component.as_ref()?);
+        // It is in the target's folder, which on hosts is above that of the compose file.
+        let folders = service.file.ancestors().skip(1).take(2);
+        let file = folders
+            .map(|folder| folder.join(&name))
+            .find(|file| file.is_file())?;
+        Some(Subject::Tests(file, RULES))
     }),
     check_command: |setting| {
         to_strings(&["/bin/sh", "-c", include_str!("rule_tests.sh"), "sh"])
-            .chain(to_strings(&[setting.scratch.as_str(), &setting.config]))
+            .chain([setting.scratch.to_string()])
             .collect()
     },
     input: |setting| {
-        let file = &setting.case.file;
-        let read = |name: &str| fs::read_to_string(file.with_file_name(name)).ok();
-        let seen = absolute_utf8(&setting.config).ok()?;
-        rule_tests::split(&read(file.file_name()?)?, read, seen.parent()?)
+        let folder = absolute_utf8(setting.case.service?.host_path(RULES)?).ok()?;
+        let read = |name: &str| fs::read_to_string(folder.join(name)).ok();
+        let seen = match setting.config == RULES {
+            true => Utf8Path::new(RULES),
+            false => &folder,
+        };
+        rule_tests::split(&fs::read_to_string(&setting.case.file).ok()?, read, seen)
     },
     ..DEFAULTS
 };

@@ -10,7 +10,7 @@ use serde_json::Value;
 /// The rules of each file.
 type Rules<'a> = BTreeMap<&'a str, Vec<Value>>;
 
-/// One JSON document on each line, whose rule files are in `folder`. `None` if a file cannot be read: `promtool` says why.
+/// One JSON document on each line, whose rule files are in `folder`. `None` if the tests cannot be read.
 pub(super) fn split(
     tests: &str,
     read: impl Fn(&str) -> Option<String>,
@@ -21,12 +21,16 @@ pub(super) fn split(
     let mut rules = Rules::new();
     for name in items(&head["rule_files"]) {
         let name = name.as_str()?;
-        let file = yaml::value(&read(name)?).ok()?;
+        // `promtool` says what is wrong with a file that cannot be read.
+        let file = read(name)
+            .and_then(|text| yaml::value(&text).ok())
+            .unwrap_or_default();
         let all = items(&file["groups"]).flat_map(|group| items(&group["rules"]));
         rules.insert(name, all.cloned().collect());
     }
     // Every file is loaded at least once, even if no test needs it.
-    let mut parts: BTreeMap<BTreeSet<&str>, Vec<Value>> = BTreeMap::new();
+    let mut parts: BTreeMap<BTreeSet<&str>, Vec<Value>> =
+        BTreeMap::from([(rules.keys().copied().collect(), Vec::new())]);
     for (number, test) in items(&tests).enumerate() {
         let files = match number {
             0 => rules.keys().copied().collect(),
