@@ -15,7 +15,7 @@ use crate::product::alertmanager::receiver::{Channel, Receiver, ReceiverSecret};
 use crate::product::alertmanager::{
     Alertmanager, CLUSTER, HEARTBEAT, MEMORY, NULL_RECEIVER, WEB, login, readiness_probe,
 };
-use crate::yaml::{Node, map, seq};
+use crate::yaml::{Node, commented, map, seq};
 
 /// The folder of the secret files, kept in memory. It is the only folder of the image that every user may write to.
 const SECRETS_DIR: &str = "/tmp";
@@ -212,28 +212,41 @@ fn configuration(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -> Node {
                 .filter(|severity| *severity >= receiver.min_severity);
             severe.map(|severity| route(receiver, severity, wait, repeat_interval))
         });
-    let route = map([
-        ("receiver", Node::str(NULL_RECEIVER)),
-        // One message for each kind of problem, however many instances have it.
-        ("group_by", seq(["alertname", "cluster", "job"])),
-        ("group_wait", Node::str(wait.to_string())),
-        ("group_interval", Node::str("5m")),
-        ("repeat_interval", Node::str(repeat_interval.to_string())),
-    ]);
+    let route = map([(
+        commented(
+            "receiver",
+            "For alerts that no route matches: nobody is notified.",
+        ),
+        NULL_RECEIVER,
+    )])
+    .with(
+        commented(
+            "group_by",
+            "One message for each kind of problem, however many instances have it.",
+        ),
+        seq(["alertname", "cluster", "job"]),
+    )
+    .with("group_wait", wait.to_string())
+    .with("group_interval", "5m")
+    .with("repeat_interval", repeat_interval.to_string());
     let receivers_config =
         receivers.map(|receiver| receiver_config(alertmanager, receiver, lowering));
     let null_receiver = map([("name", NULL_RECEIVER)]);
-    map([
-        (
-            "route",
-            route.with_non_empty("routes", seq(heartbeats.chain(routes))),
+    map([(
+        "route",
+        route.with_non_empty("routes", seq(heartbeats.chain(routes))),
+    )])
+    .with(
+        commented(
+            "inhibit_rules",
+            "While a cause fires (source), its effects (target) notify nobody.",
         ),
-        ("inhibit_rules", super::inhibition::rules()),
-        (
-            "receivers",
-            seq([null_receiver].into_iter().chain(receivers_config)),
-        ),
-    ])
+        super::inhibition::rules(),
+    )
+    .with(
+        "receivers",
+        seq([null_receiver].into_iter().chain(receivers_config)),
+    )
     .with_some("templates", templates)
 }
 
@@ -263,14 +276,21 @@ fn route(
         ),
         Severity::Warning | Severity::Info => (wait, repeat_interval),
     };
-    map([
-        ("receiver", Node::str(receiver.name.as_str())),
-        ("matchers", seq([format!("severity=\"{severity}\"")])),
-        ("group_wait", Node::str(wait.to_string())),
-        ("repeat_interval", Node::str(repeat_interval.to_string())),
-        // Other receivers get the alert too.
-        ("continue", Node::Bool(true)),
-    ])
+    let wait_key = match severity {
+        Severity::Critical => commented(
+            "group_wait",
+            "A critical alert waits a third as long as others, and repeats four times as often.",
+        ),
+        Severity::Warning | Severity::Info => "group_wait".into(),
+    };
+    map([("receiver", receiver.name.as_str())])
+        .with("matchers", seq([format!("severity=\"{severity}\"")]))
+        .with(wait_key, wait.to_string())
+        .with("repeat_interval", repeat_interval.to_string())
+        .with(
+            commented("continue", "Other receivers get the alert too."),
+            true,
+        )
 }
 
 fn divide_duration(duration: Duration, parts: u64) -> Duration {

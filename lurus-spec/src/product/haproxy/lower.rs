@@ -18,6 +18,7 @@ use crate::product::haproxy::balanced::backends;
 use crate::product::haproxy::{ConnectionShares, HaProxy, MEMORY, READ, STATS, WRITE, nats, redis};
 use crate::product::postgres::{PostgresRef, PrimaryProxy, client_route, proxies};
 use crate::template;
+use crate::versions::Program;
 
 /// The data for `haproxy.cfg.hbs`.
 #[derive(Debug, Default, Serialize)]
@@ -27,6 +28,9 @@ pub(super) struct Configuration {
     pub(super) max_connections: u32,
     pub(super) session_timeout: String,
     pub(super) reload_grace: String,
+    /// Which releases the pin allows. Both hold for an image whose tag does not tell.
+    pub(super) may_precede_3_2: bool,
+    pub(super) may_reach_3_2: bool,
     /// Whether members are addressed by names, which may not resolve yet.
     pub(super) by_name: bool,
     /// Whether a backend has a primary, for which new connections may have to wait.
@@ -57,8 +61,7 @@ pub(super) struct Databases {
     pub(super) is_timed: bool,
 }
 
-/// How long an old process keeps its sessions after a reload. This is enough for a migration to end, and for a pool to replace
-/// its connections (`server_lifetime` of PgBouncer).
+/// How long an old process keeps its sessions after a reload. It is longer than `server_lifetime` of PgBouncer.
 const RELOAD_GRACE: Duration = Duration::secs(3600);
 
 pub(super) fn lower(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Workload> {
@@ -72,6 +75,14 @@ pub(super) fn lower(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Workload>
     let holds = haproxy.postgres.is_some() || !haproxy.redis.is_empty();
     let hold = Body::Commented("--", include_str!("hold.lua").into());
     let hold = ConfigFile::new("hold.lua", hold, Cost::signal("USR2"));
+    let image = lowering.image(meta);
+    // The tag of a team's own image need not be a release of HAProxy.
+    let is_3_2 = match image.version()[..] {
+        [major, minor, ..] if major >= 2 && Program::of(&image).is_some() => {
+            Some((major, minor) >= (3, 2))
+        }
+        _ => None,
+    };
     let config = template::render(
         "haproxy.cfg",
         include_str!("haproxy.cfg.hbs"),
@@ -79,6 +90,8 @@ pub(super) fn lower(haproxy: &HaProxy, lowering: &Lowering<'_>) -> Vec<Workload>
             bind: Symbol::OwnBind.token(),
             stats_port: Symbol::OwnPort(STATS.into()).token(),
             max_connections,
+            may_precede_3_2: is_3_2 != Some(true),
+            may_reach_3_2: is_3_2 != Some(false),
             holds,
             is_controlled: password.is_some(),
             session_timeout: format!("{}s", haproxy.effective_session_timeout().value.as_secs()),

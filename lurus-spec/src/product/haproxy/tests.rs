@@ -3,7 +3,7 @@
 use crate::compile::compile;
 use crate::component::Cluster;
 use crate::fixture::{
-    NODES, SIX_NODES, Web, cluster, cluster_of_six, codes, file, with_pods_target,
+    NODES, SIX_NODES, Web, cluster, cluster_of_six, codes, file, inventory_with, with_pods_target,
 };
 use crate::model::{Described as _, ImageRef};
 use crate::plan::{Symbol, checked};
@@ -50,6 +50,28 @@ fn with_proxies(postgres: impl FnOnce(Patroni) -> Patroni, balancer: HaProxy) ->
 
 fn haproxy() -> HaProxy {
     HaProxy::new("haproxy").on(NODES)
+}
+
+#[test]
+fn the_file_has_no_branch_for_a_release_that_the_pin_rules_out() {
+    for (image, expected) in [
+        ("haproxy:2.8.27-alpine", [true, false]),
+        ("haproxy:3.2.31-alpine", [false, true]),
+        ("registry.example.com/team/proxy:4.0", [true, true]),
+    ] {
+        let mut cluster = with_proxies(|pg| pg, haproxy());
+        cluster.inventory = inventory_with(&[("haproxy", image)]);
+        let text = file(
+            &cluster,
+            "hosts/node-1/config/haproxy-1/haproxy/haproxy.cfg",
+        );
+        let branches = [".if !version_atleast(3.2)", ".if version_atleast(3.2)"];
+        assert_eq!(
+            branches.map(|line| text.contains(line)),
+            expected,
+            "{image}"
+        );
+    }
 }
 
 #[test]

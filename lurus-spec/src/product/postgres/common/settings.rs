@@ -10,7 +10,7 @@ use crate::model::{ChangeCost, Meta, OptionCost, Setting};
 use crate::plan::{checked, has_token_characters};
 use crate::product::postgres::common::{Sizes, SqlDatabase, SqlName, extensions, parameters};
 use crate::report::Origin;
-use crate::yaml::Node;
+use crate::yaml::{Node, commented};
 
 literal! {
     /// The name of a server parameter: `work_mem`. Those of extensions have a dot: `pg_stat_statements.max`.
@@ -293,16 +293,34 @@ pub(in crate::product) fn extension_parameters(
     libraries.into_iter().chain(jobs).collect()
 }
 
-/// The parameters that follow from the sizes of a component.
-pub(in crate::product) fn derived_parameters(
+/// A parameter that takes the place of a default, with the comment that its file has above it.
+pub(in crate::product) struct Override {
+    pub(in crate::product) parameter: ServerParameter,
+    pub(in crate::product) why: String,
+}
+
+/// The parameters that follow from the sizes of a component, and then those that the author chose, without the preloaded libraries.
+pub(in crate::product) fn overrides(
     sizes: &Sizes,
-    meta: &Meta,
-) -> Vec<Setting<ServerParameter>> {
-    let parameters = sizes.parameters.iter().map(|own| {
+    chosen: &[Setting<ServerParameter>],
+) -> Vec<Override> {
+    let derived = sizes.parameters.iter().map(|own| {
         let (name, value) = (checked(own.key), checked(&own.value));
-        Setting::new(ServerParameter { name, value }, meta.name.origin.clone())
+        // Only the rule, without the facts about hosts after it: a file must not change unless a value does.
+        let rule = own.why.split(';').next().unwrap_or_default();
+        Override {
+            parameter: ServerParameter { name, value },
+            why: format!("Derived: {rule}."),
+        }
     });
-    parameters.collect()
+    let chosen = chosen
+        .iter()
+        .filter(|set| !set.value.has_name(PRELOAD_PARAMETER));
+    let chosen = chosen.map(|set| Override {
+        parameter: set.value.clone(),
+        why: "Set in the description.".to_owned(),
+    });
+    derived.chain(chosen).collect()
 }
 
 /// The parameter that limits the WAL which a replication slot retains.
@@ -315,34 +333,35 @@ pub(in crate::product) const RETAINED_WAL: &str = "4GB";
 pub(in crate::product) fn retained_wal(
     name: &str,
     sizes: &Sizes,
-    meta: &Meta,
     parameters: &[Setting<ServerParameter>],
 ) -> Option<String> {
-    let derived = derived_parameters(sizes, meta);
-    let mut all = derived.iter().chain(parameters);
-    let last = all.rfind(|set| set.value.has_name(name));
-    let value = last.map_or(RETAINED_WAL, |set| set.value.value.as_str());
+    let all = overrides(sizes, parameters);
+    let last = all.iter().rfind(|one| one.parameter.has_name(name));
+    let value = last.map_or(RETAINED_WAL, |one| one.parameter.value.as_str());
     Some(parameters::find_any(name)?.size(value)?.to_string())
 }
 
-/// The parameters of a file with what the author chose: the shared ones, or all others.
+/// The parameters of a file with their overrides: the shared ones, or all others. One that repeats a default changes no byte.
 pub(in crate::product) fn with_overrides(
     defaults: Node,
-    parameters: &[Setting<ServerParameter>],
+    overrides: &[Override],
     shared: bool,
 ) -> Node {
     let Node::Map(mut entries) = defaults else {
         return Node::empty_map();
     };
-    let parameters = parameters.iter().map(|set| &set.value);
-    let parameters = parameters.filter(|parameter| !parameter.has_name(PRELOAD_PARAMETER));
-    for parameter in parameters.filter(|parameter| parameter.is_shared() == shared) {
+    for Override { parameter, why } in overrides
+        .iter()
+        .filter(|one| one.parameter.is_shared() == shared)
+    {
+        let value = parameter.yaml_value();
         match entries
             .iter_mut()
             .find(|(name, _)| parameter.has_name(name))
         {
-            Some((_, value)) => *value = parameter.yaml_value(),
-            None => entries.push((parameter.name.to_string().into(), parameter.yaml_value())),
+            Some((_, default)) if *default == value => {}
+            Some(entry) => *entry = (commented(entry.0.clone(), why.as_str()), value),
+            None => entries.push((commented(parameter.name.to_string(), why.as_str()), value)),
         }
     }
     Node::Map(entries)
@@ -417,7 +436,11 @@ mod tests {
             parameter("effective_io_concurrency", "200"),
             parameter("max_worker_processes", "16"),
         ];
-        let overrides = with_overrides(defaults, &parameters, false).to_yaml();
+        let overrides = parameters.map(|set| Override {
+            parameter: set.value,
+            why: String::new(),
+        });
+        let overrides = with_overrides(defaults, &overrides, false).to_yaml();
         assert_eq!(
             overrides,
             "work_mem: \"16MB\"\nwal_compression: lz4\nlog_file_mode: \"0640\"\neffective_io_concurrency: 200\n"

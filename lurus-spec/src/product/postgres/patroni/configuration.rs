@@ -10,7 +10,7 @@ use crate::product::postgres::common::image::patroni_release;
 use crate::product::postgres::common::{REST, SQL, archive, settings, tls};
 use crate::product::postgres::patroni::shared_settings::MOUNT;
 use crate::product::postgres::patroni::{EtcdCa, Patroni, Servers, major, slots};
-use crate::yaml::{Node, map, seq};
+use crate::yaml::{Key, Node, commented, map, seq};
 
 /// Name and path of Patroni's own configuration file.
 pub(super) const FILE: &str = "patroni.yml";
@@ -44,8 +44,7 @@ pub(super) fn quorum_size(servers: &Servers<'_>, site: &Site<'_>) -> Option<usiz
         .then_some(members / 2)
 }
 
-/// How long the slot of an absent member is kept. A host is usually repaired within a day, and `max_slot_wal_keep_size`
-/// limits the disk space until then.
+/// How long the slot of an absent member is kept.
 const SLOT_TTL: Duration = Duration::secs(24 * 60 * 60);
 
 /// How much WAL the primary retains for an absent member, for the runbook; `None` without a limit.
@@ -55,7 +54,7 @@ pub(super) fn retained_wal(patroni: &Patroni, version: &[u64], site: &Site<'_>) 
         false => "wal_keep_size",
     };
     let sizes = patroni.sizes().sizes_for(site);
-    settings::retained_wal(name, &sizes, &patroni.meta, &patroni.parameters)
+    settings::retained_wal(name, &sizes, &patroni.parameters)
 }
 
 pub(super) fn configuration(
@@ -78,8 +77,6 @@ pub(super) fn configuration(
         true => (store, "/service/".to_owned()),
         false => (Some(outside), format!("/service/{}/", lowering.target())),
     };
-    // Literal addresses only. Patroni forgets the addresses that it adds automatically when the store is unreachable.
-    // Members would then refuse each other's requests, and the primary would be demoted.
     let mut allowed = vec!["127.0.0.1/32".to_owned()];
     let sources = servers.node_sources(REST, lowering);
     allowed.extend(sources.iter().map(Cidr::to_string));
@@ -107,7 +104,15 @@ pub(super) fn configuration(
             .with_some("sslmode", used("verify-full"))
             .with_some("sslrootcert", used(Tls::AUTHORITY))
     };
-    let configuration = map([("scope", scope(patroni, lowering.site.cluster))])
+    let scope_key = commented(
+        "scope",
+        "The cluster's name in the DCS. Under another name, members would elect a second primary.",
+    );
+    let allowlist = commented(
+        "allowlist",
+        "Fixed addresses: Patroni forgets the members' own while the DCS is down, which would demote the primary.",
+    );
+    let configuration = map([(scope_key, scope(patroni, lowering.site.cluster))])
         // It would override the `namespace` in the platform's section.
         .with_some("namespace", platform.is_none().then_some(folder))
         .with("name", Symbol::OwnName.token())
@@ -120,8 +125,8 @@ pub(super) fn configuration(
                     member_address(&Symbol::OwnAddress, REST).into(),
                 ),
                 ("authentication", user("patroni")),
-                ("allowlist", seq(allowed)),
             ])
+            .with(allowlist, seq(allowed))
             .with_some("certfile", used(Tls::CHAIN))
             .with_some("keyfile", used(Tls::KEY)),
         )
@@ -141,7 +146,10 @@ pub(super) fn configuration(
                 ])
             }),
         )
-        .with("bootstrap", bootstrap)
+        .with(
+            commented("bootstrap", "Patroni reads this only to create the cluster. `patronictl show-config` shows the `dcs` settings in effect."),
+            bootstrap,
+        )
         .with(
             "postgresql",
             map([
@@ -151,11 +159,12 @@ pub(super) fn configuration(
             ])
             .with_some("bin_dir", bin_dir(servers, &lowering.site))
             .with("pgpass", "/tmp/pgpass")
-            // Without a password: whoever changed that of the administrator would be left without a primary.
-            .with("use_unix_socket", true)
-            // It would ask for `localhost`, which is not in the certificate.
+            .with(
+                commented("use_unix_socket", "The socket needs no password, so a changed superuser password cannot lock Patroni out."),
+                true,
+            )
             .with_some(
-                "use_unix_socket_repl",
+                commented("use_unix_socket_repl", "Over TCP, Patroni would connect to `localhost`, which is not in the certificate."),
                 state.clients_use_tls().then_some(true),
             )
             .with(
@@ -167,15 +176,20 @@ pub(super) fn configuration(
                 ]),
             )
             .with(
-                "basebackup",
-                // Without this, a new member waits for a checkpoint that is spread over minutes.
+                commented("basebackup", "A new member does not wait for a spread checkpoint, and its copy is throttled to spare the primary."),
                 seq([map([("checkpoint", "fast")]), map([("max-rate", "100M")])]),
             )
-            .with("pre_promote", PRE_PROMOTE_HOOK)
+            .with(
+                commented("pre_promote", "Cancels the promotion of a member that may have missed commits, and reserves an unused timeline."),
+                PRE_PROMOTE_HOOK,
+            )
             .with("parameters", parameters(servers, &lowering.site))
-            .with("pg_hba", seq(hba_lines(servers, lowering))),
+            .with(commented("pg_hba", "Derived from the description: which role connects from which address. The first matching line applies."), seq(hba_lines(servers, lowering))),
         )
-        .with("watchdog", map([("mode", "off")]))
+        .with(
+            commented("watchdog", "The container has no watchdog device, which would reset the whole host with everything else on it."),
+            map([("mode", "off")]),
+        )
         .with_some("tags", tags)
 }
 
@@ -201,10 +215,15 @@ pub(super) fn platform_settings(
         ("standby_leader_label_value", Node::str(PRIMARY_LABEL)),
         ("follower_label_value", Node::str(REPLICA_LABEL)),
         ("use_endpoints", Node::Bool(true)),
-        // Patroni then knows every API server, and asks the next one when one is lost.
-        ("bypass_api_service", Node::Bool(true)),
-        ("ports", seq([port])),
-    ]);
+    ])
+    .with(
+        commented(
+            "bypass_api_service",
+            "Patroni then knows every API server, and asks the next one when one is lost.",
+        ),
+        true,
+    )
+    .with("ports", seq([port]));
     Some((elections.store, settings_map))
 }
 
@@ -259,7 +278,6 @@ pub(super) fn bootstrap(servers: &Servers<'_>, site: &Site<'_>) -> Node {
     let sizes = patroni.sizes().sizes_for(site);
     let connections = sizes.connections.value;
     let keeps_slots = supports_slot_ttl(&patroni_release(&patroni.meta, servers.base, site));
-    // Citus uses two-phase commits on the members that it writes to, and moves shards by logical replication.
     let (prepared, level) = match servers.citus_group {
         Some(_) => (connections.saturating_mul(2), "logical"),
         None if patroni.logical_slots.is_empty() => (0, "replica"),
@@ -277,55 +295,95 @@ pub(super) fn bootstrap(servers: &Servers<'_>, site: &Site<'_>) -> Node {
     let slots_of_others = patroni.logical_slots.len() + patroni.physical_slots.len();
     let readers = patroni.meta.hosts().len() + slots_of_others;
     let senders = int((readers as u64).saturating_add(2).max(10));
-    // Patroni takes these from the store only, so that they are equal on every member.
-    let parameters = map([
-        ("max_connections", connections.into()),
-        ("max_worker_processes", Node::Int(8)),
-        // One for each member and each reader of changes, and a few for copies and backups.
-        ("max_wal_senders", senders.clone()),
-        ("max_replication_slots", senders),
-        ("max_prepared_transactions", prepared.into()),
-        ("max_locks_per_transaction", Node::Int(64)),
-        ("wal_level", Node::str(level)),
-        // A member that returns and has no slot gets the changes it missed from here.
-        ("wal_keep_size", Node::str(kept)),
-        ("track_commit_timestamp", Node::str("off")),
-    ]);
-    let parameters = settings::with_overrides(
-        parameters,
-        &settings::derived_parameters(&sizes, &patroni.meta),
-        true,
-    );
-    let parameters = settings::with_overrides(parameters, &patroni.parameters, true);
+    let defaults = Node::empty_map()
+        .with(
+            commented("max_connections", "The proxies' limits are shares of this. By default 200, or more on a large share of a host's memory."),
+            connections,
+        )
+        .with("max_worker_processes", 8)
+        .with(
+            commented("max_wal_senders", "One for each member and each described slot, and two for copies; at least 10."),
+            senders.clone(),
+        )
+        .with(commented("max_replication_slots", "Derived like the number of WAL senders."), senders)
+        .with(commented("max_prepared_transactions", "Only Citus needs two-phase commits: it gets two for each connection."), prepared)
+        .with("max_locks_per_transaction", 64)
+        .with(
+            commented("wal_level", "Raised only for logical slots, and for Citus, which moves shards by logical replication."),
+            level,
+        )
+        .with(
+            commented("wal_keep_size", "For a member that returns and has no slot. Larger before Patroni 4, which drops the slots of absent members."),
+            kept,
+        )
+        .with("track_commit_timestamp", "off");
+    let overrides = settings::overrides(&sizes, &patroni.parameters);
+    let parameters = settings::with_overrides(defaults, &overrides, true);
     let quorum = quorum_size(servers, site);
-    let mode = quorum.map_or(Node::Bool(patroni.is_synchronous()), |_| {
-        Node::str("quorum")
-    });
-    let dcs = map([
-        ("ttl", ttl),
-        ("loop_wait", wait),
-        ("retry_timeout", retry),
-        ("maximum_lag_on_failover", Node::Int(1_048_576)),
-        (
-            "primary_start_timeout",
+    let (mode, effect) = match (quorum, patroni.is_synchronous()) {
+        (Some(_), _) => (
+            Node::str("quorum"),
+            "Any standby can confirm a commit, so one that is slow or lost delays nothing.",
+        ),
+        (None, true) => (
+            Node::Bool(true),
+            "One chosen standby confirms each commit, and only that one can take over.",
+        ),
+        (None, false) => (
+            Node::Bool(false),
+            "Commits wait for no standby, so a failover may lose the last ones.",
+        ),
+    };
+    let server = Node::empty_map()
+        .with(
+            commented(
+                "use_pg_rewind",
+                "A former primary rejoins without a full copy.",
+            ),
+            true,
+        )
+        .with("use_slots", true)
+        .with(
+            commented(
+                "parameters",
+                "Patroni takes these only from the DCS, so that all members have the same.",
+            ),
+            parameters,
+        );
+    let dcs = Node::empty_map()
+        .with(
+            commented("ttl", "Seconds until a lost primary's lock expires. A claimed failover time can lower it: `cargo xtask explain failover`."),
+            ttl,
+        )
+        .with(commented("loop_wait", "Seconds between renewals of the lock. A short failover time needs a short loop."), wait)
+        .with(
+            commented("retry_timeout", "Seconds for which Patroni retries the DCS. One loop and two of these have to fit into the lock's lifetime."),
+            retry,
+        )
+        .with(commented("maximum_lag_on_failover", "A standby that is more bytes behind is not promoted."), 1_048_576)
+        .with(
+            commented("primary_start_timeout", "Seconds that a crashed primary has to recover before it is replaced. A claimed failover time can lower it."),
             int(patroni.start_timeout(site).as_secs()),
-        ),
-        ("synchronous_mode", mode),
-        ("synchronous_mode_strict", Node::Bool(patroni.is_strict())),
-        ("synchronous_node_count", int(quorum.unwrap_or(1) as u64)),
-        // The primary stays primary without the store, as long as all members reach each other.
-        ("failsafe_mode", Node::Bool(true)),
-        (
-            "postgresql",
-            map([
-                ("use_pg_rewind", Node::Bool(true)),
-                ("use_slots", Node::Bool(true)),
-                ("parameters", parameters),
-            ]),
-        ),
-    ])
-    .with_some("member_slots_ttl", slots)
-    .with_non_empty("slots", slots::settings(patroni));
+        )
+        .with(commented("synchronous_mode", effect), mode)
+        .with(
+            commented("synchronous_mode_strict", "Whether commits wait while no standby streams. By default from three members: with two, any failure would stop writes."),
+            patroni.is_strict(),
+        )
+        .with(
+            commented("synchronous_node_count", "How many standbys confirm a synchronous commit. With quorum commit, they and the primary are a majority."),
+            int(quorum.unwrap_or(1) as u64),
+        )
+        .with(commented("failsafe_mode", "The primary stays primary while the DCS is down, as long as it reaches all members."), true)
+        .with("postgresql", server)
+        .with_some(
+            commented("member_slots_ttl", "An absent member keeps its slot for a day, in which a host is usually repaired."),
+            slots,
+        )
+    .with_non_empty(
+        commented("slots", "Patroni keeps these across failovers, and drops other slots when a member restarts."),
+        slots::settings(patroni),
+    );
     map([
         ("dcs", dcs),
         (
@@ -348,46 +406,85 @@ pub(super) fn bootstrap(servers: &Servers<'_>, site: &Site<'_>) -> Node {
 fn parameters(servers: &Servers<'_>, site: &Site<'_>) -> Node {
     let Servers { patroni, group, .. } = *servers;
     let state = patroni.encryption(site);
-    // By default, Citus demands encryption and verifies nothing.
     let between = servers.citus_group.as_ref();
     let between = between.map(|_| tls::parameters(&Transport::of(state), ' '));
     let sizes = patroni.sizes().sizes_for(site);
     let limits = patroni.limits(&sizes);
     let memory = limits.memory.bytes();
-    let parameters = map([
-        ("password_encryption", Node::str("scram-sha-256")),
-        ("shared_buffers", format_size(limits.cache.value)),
-        (
-            "effective_cache_size",
+    let parameters = map([("password_encryption", "scram-sha-256")])
+        .with(
+            commented(
+                "shared_buffers",
+                "A quarter of the memory limit, unless the description sets it.",
+            ),
+            format_size(limits.cache.value),
+        )
+        .with(
+            commented(
+                "effective_cache_size",
+                "Three quarters of the memory limit.",
+            ),
             format_size(Size::of_bytes(memory / 4 * 3)),
-        ),
-        ("work_mem", Node::str("8MB")),
-        ("maintenance_work_mem", Node::str("64MB")),
-        ("max_wal_size", Node::str("1GB")),
-        // PostgreSQL invalidates a slot before its WAL fills the disk.
-        (
-            settings::SLOT_LIMIT_PARAMETER,
-            Node::str(settings::RETAINED_WAL),
-        ),
-        ("wal_compression", Node::str("lz4")),
-        ("wal_log_hints", Node::str("on")),
-        ("hot_standby", Node::str("on")),
-        ("tcp_keepalives_idle", Node::Int(60)),
-        ("tcp_keepalives_interval", Node::Int(10)),
-        ("tcp_keepalives_count", Node::Int(3)),
-        ("idle_in_transaction_session_timeout", Node::str("10min")),
-        ("log_checkpoints", Node::str("on")),
-        ("log_lock_waits", Node::str("on")),
-        ("log_min_duration_statement", Node::str("1s")),
-        // A slow statement would be logged with its bound values, such as tokens.
-        ("log_parameter_max_length", Node::Int(0)),
-        ("log_line_prefix", Node::str("%m [%p] %q%u@%d ")),
-        ("logging_collector", Node::str("off")),
-        // Patroni finds the socket here.
-        ("unix_socket_directories", Node::str("/var/run/postgresql")),
-    ])
-    .with_some("citus.node_conninfo", between);
-    // Commits wait this long for a standby that hangs. Logical replication may be silent for longer.
+        )
+        .with("work_mem", "8MB")
+        .with("maintenance_work_mem", "64MB")
+        .with("max_wal_size", "1GB")
+        .with(
+            commented(
+                settings::SLOT_LIMIT_PARAMETER,
+                "A slot is invalidated before its WAL fills the disk.",
+            ),
+            settings::RETAINED_WAL,
+        )
+        .with("wal_compression", "lz4")
+        .with(commented("wal_log_hints", "For pg_rewind."), "on")
+        .with("hot_standby", "on")
+        .with(
+            commented(
+                "tcp_keepalives_idle",
+                "With the next two, an idle session of a lost client ends after 90 s.",
+            ),
+            60,
+        )
+        .with("tcp_keepalives_interval", 10)
+        .with("tcp_keepalives_count", 3)
+        .with(
+            commented(
+                "idle_in_transaction_session_timeout",
+                "An abandoned transaction would keep its locks, and hold back vacuum.",
+            ),
+            "10min",
+        )
+        .with("log_checkpoints", "on")
+        .with("log_lock_waits", "on")
+        .with("log_min_duration_statement", "1s")
+        .with(
+            commented(
+                "log_parameter_max_length",
+                "A slow statement would be logged with its bound values, such as tokens.",
+            ),
+            0,
+        )
+        .with("log_line_prefix", "%m [%p] %q%u@%d ")
+        .with(
+            commented(
+                "logging_collector",
+                "The log goes to the container's output.",
+            ),
+            "off",
+        )
+        .with(
+            commented("unix_socket_directories", "Patroni finds the socket here."),
+            "/var/run/postgresql",
+        )
+        .with_some(
+            commented(
+                "citus.node_conninfo",
+                "By default, Citus demands encryption between nodes and verifies nothing.",
+            ),
+            between,
+        );
+    // Logical replication may be silent for longer.
     let is_logical = servers.citus_group.is_some()
         || !patroni.logical_slots.is_empty()
         || patroni
@@ -398,28 +495,47 @@ fn parameters(servers: &Servers<'_>, site: &Site<'_>) -> Node {
         && patroni.meta.hosts().len() > 1
         && quorum_size(servers, site).is_none();
     let parameters = parameters.with_some(
-        "wal_sender_timeout",
+        commented(
+            "wal_sender_timeout",
+            "Commits wait this long for a synchronous standby that hangs.",
+        ),
         (waits_for_one && !is_logical).then_some("15s"),
     );
     let statistics = patroni.query_statistics_or_default().value;
     let needed =
         settings::extension_parameters(&patroni.databases, &patroni.parameters, statistics)
             .into_iter();
-    let parameters = needed.fold(parameters, |parameters, (name, value)| {
-        parameters.with(name, value)
-    });
-    let parameters = settings::with_overrides(
-        parameters,
-        &settings::derived_parameters(&sizes, &patroni.meta),
-        false,
-    );
-    let parameters = settings::with_overrides(parameters, &patroni.parameters, false);
+    let add = |all: Node, (name, value): (&'static str, String)| all.with(feature_key(name), value);
+    let parameters = needed.fold(parameters, add);
+    let overrides = settings::overrides(&sizes, &patroni.parameters);
+    let parameters = settings::with_overrides(parameters, &overrides, false);
     let served = tls::settings(state).into_iter();
-    let parameters = served.fold(parameters, |all, (name, value)| all.with(name, value));
-    let archive = archive::settings(&patroni.meta, site, group, MOUNT).into_iter();
-    archive.fold(parameters, |parameters, (name, value)| {
-        parameters.with(name, value)
-    })
+    let served = served.map(|(name, value)| (name, value.to_owned()));
+    let archive = archive::settings(&patroni.meta, site, group, MOUNT);
+    served.chain(archive).fold(parameters, add)
+}
+
+/// The key of a parameter that follows from extensions, TLS or backups.
+fn feature_key(name: &'static str) -> Key {
+    let why = match name {
+        settings::PRELOAD_PARAMETER => {
+            "What the described extensions and query statistics need, and the libraries that the description names."
+        }
+        "cron.use_background_workers" => {
+            "Otherwise jobs log in over the network, and have no password."
+        }
+        "ssl_key_file" => {
+            "A copy that tls.sh makes: PostgreSQL refuses a key that others can read."
+        }
+        "archive_timeout" => {
+            "The RPO of the backups: after this time, a WAL segment is archived even if it is not full."
+        }
+        "restore_command" => {
+            "A standby fetches the WAL that the primary no longer has. An exit code above 125 would stop the server."
+        }
+        _ => return name.into(),
+    };
+    commented(name, why)
 }
 
 /// The access list: which role may log in from which address. The first matching line applies.

@@ -270,6 +270,38 @@ fn times_and_memory_reach_the_file() {
     }
 }
 
+#[test]
+fn settings_that_are_derived_or_unusual_have_a_comment() {
+    let cluster = database(|pg| {
+        pg.disk("100GiB")
+            .parameter("log_parameter_max_length", "-1")
+    });
+    let text = file(&cluster, "hosts/node-1/config/pg-1/patroni/patroni.yml");
+    let lines = Vec::from_iter(text.lines().map(str::trim));
+    let comment = |key: &str| {
+        let at = lines
+            .iter()
+            .position(|line| line.split(':').next() == Some(key));
+        lines[at.expect(key) - 1].strip_prefix("# ")
+    };
+    let keys = "scope allowlist bootstrap ttl loop_wait retry_timeout maximum_lag_on_failover primary_start_timeout synchronous_mode \
+        synchronous_mode_strict synchronous_node_count failsafe_mode member_slots_ttl max_connections max_wal_senders max_replication_slots \
+        wal_level wal_keep_size use_unix_socket pre_promote shared_buffers effective_cache_size max_slot_wal_keep_size \
+        idle_in_transaction_session_timeout shared_preload_libraries pg_hba watchdog";
+    for key in keys.split(' ') {
+        assert!(comment(key).is_some(), "{key} has no comment in {text}");
+    }
+    // The reason for a default would be false above another value.
+    assert_eq!(
+        comment("log_parameter_max_length"),
+        Some("Set in the description.")
+    );
+    assert_eq!(
+        comment("max_wal_size"),
+        Some("Derived: 1/5 of the disk, from 256MiB to 32GiB.")
+    );
+}
+
 /// It drops the slot of a member that is away.
 #[test]
 fn a_patroni_before_release_4_keeps_more_of_the_log() {

@@ -59,25 +59,31 @@ pub(super) const MOUNT_PATH: &str = "/etc/postgresql";
 
 /// The lines of `postgresql.conf` with what follows from the sizes, and what the author chose.
 fn parameter_lines(streaming: &Streaming, sizes: &Sizes) -> Vec<String> {
-    let cache = streaming.memory_share.as_ref().map(|_| {
+    let mut lines = Vec::new();
+    if streaming.memory_share.is_some() {
         let mib = sizes.memory.bytes() / Size::mib(1).bytes();
-        settings::conf_line("effective_cache_size", &format!("{}MB", mib / 4 * 3))
-    });
-    let derived = settings::derived_parameters(sizes, &streaming.meta);
+        lines.push("# Three quarters of the memory limit.".to_owned());
+        lines.push(settings::conf_line(
+            "effective_cache_size",
+            &format!("{}MB", mib / 4 * 3),
+        ));
+    }
+    for settings::Override { parameter, why } in settings::overrides(sizes, &streaming.parameters) {
+        lines.push(format!("# {why}"));
+        lines.push(settings::conf_line(
+            parameter.name.as_str(),
+            parameter.value.as_str(),
+        ));
+    }
     let statistics = streaming.query_statistics_or_default().value;
     let needed =
-        settings::extension_parameters(&streaming.databases, &streaming.parameters, statistics)
-            .into_iter();
-    let needed = needed.map(|(name, value)| settings::conf_line(name, &value));
-    let parameters = derived
-        .iter()
-        .chain(&streaming.parameters)
-        .map(|set| &set.value);
-    let parameters =
-        parameters.filter(|parameter| !parameter.has_name(settings::PRELOAD_PARAMETER));
-    let lines = parameters
-        .map(|candidate| settings::conf_line(candidate.name.as_str(), candidate.value.as_str()));
-    cache.into_iter().chain(lines).chain(needed).collect()
+        settings::extension_parameters(&streaming.databases, &streaming.parameters, statistics);
+    lines.extend(
+        needed
+            .iter()
+            .map(|(name, value)| settings::conf_line(name, value)),
+    );
+    lines
 }
 
 pub(super) fn lower(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Workload> {

@@ -38,10 +38,10 @@ fn specific_procedures(streaming: &Streaming, lowering: &Lowering<'_>) -> Vec<Pr
     let (Some(first), [new, others @ ..]) = (first.first().map(shown), standbys.as_slice()) else {
         return Vec::new();
     };
-    let (meta, parameters) = (&streaming.meta, &streaming.parameters);
+    let parameters = &streaming.parameters;
     let sizes = streaming.sizes().sizes_for(&lowering.site);
     let data = json!({
-        "retained": settings::retained_wal(settings::SLOT_LIMIT_PARAMETER, &sizes, meta, parameters),
+        "retained": settings::retained_wal(settings::SLOT_LIMIT_PARAMETER, &sizes, parameters),
         "first": first,
         "new": new,
         "members": [first, new],
