@@ -181,7 +181,8 @@ fn the_runbook_of_a_service_with_a_volume_leads_to_its_restore() {
             let path = format!("test/book/hosts/components/{name}.{extension}");
             let page = read(&with, &path);
             let (mut lines, link) = (page.lines(), format!("(backups.{extension}#recovery)"));
-            let restore = lines.find(|line| line.contains("`cargo xtask restore CLUSTER main`"));
+            let restore =
+                lines.find(|line| line.contains("`cargo xtask restore test main --on hosts`"));
             assert!(restore.is_some_and(|line| line.contains(&link)), "{page}");
             assert!(!stateless.iter().any(|it| page.contains(it)), "{page}");
             assert!(read(&without, &path).contains(no_backup), "{path}");

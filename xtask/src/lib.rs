@@ -213,6 +213,35 @@ mod tests {
     }
 
     #[test]
+    fn commands_in_the_sentences_of_a_runbook_name_their_cluster_and_target() {
+        let root = <super::CommandLine as clap::CommandFactory>::command();
+        let defaults_to_production = |name: &str| {
+            let mut options = root.find_subcommand(name).expect(name).get_arguments();
+            options.any(|one| one.get_long() == Some("on") && !one.get_default_values().is_empty())
+        };
+        let files = crate::fixture::minimal().tree.iter();
+        let pages = files.filter(|(path, _)| path.as_str().contains("/components/"));
+        let spans = pages.flat_map(|(_, page)| page.text.split('`'));
+        let lines = spans.filter_map(|span| span.strip_prefix("cargo xtask "));
+        let lines = std::collections::BTreeSet::from_iter(lines);
+        assert!(
+            lines.contains("logs minimal MEMBER --on local"),
+            "{lines:#?}"
+        );
+        for line in lines {
+            let words = Vec::from_iter(line.split(' '));
+            assert!(!words.contains(&"CLUSTER"), "{line}");
+            if defaults_to_production(words[0]) {
+                assert!(words.contains(&"--on") && words[1] == "minimal", "{line}");
+                let parsed = root
+                    .clone()
+                    .try_get_matches_from(["xtask"].iter().chain(&words));
+                parsed.expect(line);
+            }
+        }
+    }
+
+    #[test]
     fn the_cluster_is_the_first_argument() {
         let root = <super::CommandLine as clap::CommandFactory>::command();
         let verbs = root.get_subcommands().flat_map(|one| one.get_subcommands());

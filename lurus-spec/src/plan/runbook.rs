@@ -30,6 +30,7 @@
 //!   only once every member has the new settings. An `older` block below it is the output while some members run an older image.
 //! - A step in brackets is the same in all runbooks: `[start MEMBER]`, `[read-log MEMBER]`, `[stop-for-work MEMBER]`,
 //!   `[start-after-work MEMBER]` and `[visit MEMBER PORT NUMBER]`.
+//! - In a sentence, a command such as `cargo xtask logs CLUSTER MEMBER` gets the name of the cluster and the `--on` of its page.
 //! - A `command` block lets `cargo xtask` run the procedure: see [`Details::automate`](super::Details::automate).
 //!
 //! The Chinese template has the same headings and paragraphs, but no blocks.

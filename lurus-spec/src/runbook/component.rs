@@ -262,7 +262,7 @@ fn render_steps(
     procedure: &Procedure,
     checks: &[StepKey<'_>],
 ) -> Vec<Block> {
-    let explanation = context.resolve_links(context.phrases.localize(&procedure.explanation));
+    let explanation = context.procedure_text(context.phrases.localize(&procedure.explanation));
     let steps = procedure.steps.iter().enumerate();
     let steps: Vec<Vec<Block>> = steps
         .filter_map(|(step, instruction)| {
@@ -371,7 +371,7 @@ fn render_step(
     let description = phrases.localize(&instruction.description);
     let Some(typed) = typed else {
         return match instruction.actions.is_empty() {
-            true => Some(vec![Block::Paragraph(context.resolve_links(description))]),
+            true => Some(vec![Block::Paragraph(context.procedure_text(description))]),
             false => web_page_links(phrases, part, instruction),
         };
     };
@@ -380,7 +380,7 @@ fn render_step(
     let Some(printed) = expect.map(|expect| StepOutput::of(expect, instruction.actions.len()))
     else {
         return Some(vec![
-            Block::Paragraph(context.resolve_links(description)),
+            Block::Paragraph(context.procedure_text(description)),
             typed,
         ]);
     };
@@ -388,10 +388,13 @@ fn render_step(
         // Few words stand before the command, where people read what it does.
         Some(words) => {
             let description = format!("{}{words}", phrases.as_sentence(description));
-            vec![Block::Paragraph(context.resolve_links(&description)), typed]
+            vec![
+                Block::Paragraph(context.procedure_text(&description)),
+                typed,
+            ]
         }
         None => vec![
-            Block::Paragraph(context.resolve_links(description)),
+            Block::Paragraph(context.procedure_text(description)),
             typed,
             Block::Paragraph(Markdown::raw(phrases.prints[printed.phrase_index()])),
             Block::Output(printed.lines.join("\n")),

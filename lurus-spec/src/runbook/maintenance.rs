@@ -89,7 +89,7 @@ pub(super) fn platform_page(context: &PageContext<'_>, part: &TargetPages<'_>) -
 /// Steps of a target. They stand at the left edge, because some end with a line that a shell must find there.
 fn render_target_steps(context: &PageContext<'_>, steps: Vec<RunbookStep>) -> Vec<Block> {
     let steps = steps.into_iter().map(|step| {
-        let description = context.resolve_links(context.phrases.localize(&step.description));
+        let description = context.procedure_text(context.phrases.localize(&step.description));
         Block::Group(vec![
             Block::Paragraph(description),
             Block::Commands(step.command),

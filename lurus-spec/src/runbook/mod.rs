@@ -20,6 +20,7 @@ mod encryption;
 mod front_page;
 mod host;
 mod index;
+mod inline_commands;
 mod layout;
 mod maintenance;
 mod pages;

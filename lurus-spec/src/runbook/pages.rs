@@ -7,8 +7,8 @@
 use crate::literal::Name;
 use crate::markdown::Markdown;
 use crate::plan::ProcedureKind;
-use crate::runbook::Facts;
 use crate::runbook::phrases::Phrases;
+use crate::runbook::{Facts, inline_commands};
 
 /// A page of the runbook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -153,6 +153,15 @@ impl<'a> PageContext<'a> {
             };
         }
         Markdown::raw(out + rest)
+    }
+
+    /// A paragraph of a procedure, with the links and the commands for this page.
+    pub(super) fn procedure_text(&self, text: &str) -> Markdown {
+        let cluster = self.facts.plan().folder.as_str();
+        match self.page.target() {
+            Some(target) => self.resolve_links(&inline_commands::complete(text, cluster, target)),
+            None => self.resolve_links(text),
+        }
     }
 
     /// Where a chapter with this short name is, on the target of this page.

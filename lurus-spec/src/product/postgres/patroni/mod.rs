@@ -276,9 +276,11 @@ impl Patroni {
         if let Some(exporter) = exporter {
             let metrics = postgres::metrics(group, exporter);
             declaration.metrics.push(metrics);
-            declaration
-                .rule_groups
-                .push(move_in::add_stall_alert(self, postgres::rules(exporter)));
+            declaration.rule_groups.push(move_in::add_stall_alert(
+                self,
+                site.folder,
+                postgres::rules(exporter),
+            ));
             dashboard = dashboard.over(exporter, postgres::panels());
         }
         declaration.dashboards.push(dashboard);

@@ -259,7 +259,7 @@ fn connection_string(
 }
 
 /// Adds the alert for a move that has stalled, which `own.sh` reports.
-pub(super) fn add_stall_alert(patroni: &Patroni, rules: RuleGroup) -> RuleGroup {
+pub(super) fn add_stall_alert(patroni: &Patroni, cluster: &Name, rules: RuleGroup) -> RuleGroup {
     if moves(patroni).is_empty() {
         return rules;
     }
@@ -270,7 +270,7 @@ pub(super) fn add_stall_alert(patroni: &Patroni, rules: RuleGroup) -> RuleGroup 
     let alert = Alert::new("PostgresMoveStalled", Severity::Critical, Duration::minutes(5), expression)
         .says(
             "PostgreSQL: {{ $labels.what }}",
-            "Before the switch, the source's disk fills up with WAL. After it, the way back falls behind. `cargo xtask move CLUSTER status` shows the cause.",
+            format!("Before the switch, the source's disk fills up with WAL. After it, the way back falls behind. `cargo xtask move {cluster} status` shows the cause."),
         )
         .fires(&[(&series(STALLED_ALERT), "1x60")], &[("job", "$name"), ("what", STALLED_ALERT)])
         .silent(&[(&series("w"), "1x60")]);
