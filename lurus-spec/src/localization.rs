@@ -107,6 +107,14 @@ impl From<String> for Words {
     }
 }
 
+/// `NatsEvents` for `NatsNatsEvents`.
+pub(crate) fn without_doubled_words(camel_case: &str) -> String {
+    let letters = Vec::from_iter(camel_case.chars());
+    let mut words = Vec::from_iter(letters.chunk_by(|_, next| !next.is_uppercase()));
+    words.dedup();
+    words.into_iter().flatten().collect()
+}
+
 /// A few names as a part of a sentence: `a, b and c`; of many, the first four and how many more there are.
 pub fn format_list(items: impl IntoIterator<Item = impl fmt::Display>) -> String {
     const MAX_LISTED: usize = 4;

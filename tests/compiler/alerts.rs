@@ -402,3 +402,32 @@ fn the_changelog_lists_renamed_alerts_as_the_program_knows_them() {
         assert_eq!(current_alert_name(cells[1]).as_deref(), Some(cells[3]));
     }
 }
+
+#[test]
+fn no_alert_has_a_doubled_word_in_its_name() {
+    for (of, alert) in alerts() {
+        let letters = alert.name.as_bytes();
+        let words = Vec::from_iter(letters.chunk_by(|_, next| !next.is_ascii_uppercase()));
+        let is_doubled = words
+            .windows(2)
+            .any(|pair| pair[0] == pair[1] && pair[0].len() > 1);
+        assert!(!is_doubled, "{of}: {}", alert.name);
+    }
+}
+
+#[test]
+fn backends_that_differ_only_in_a_doubled_word_keep_it() {
+    let mut cluster = on_nodes("doubled");
+    let mut haproxy = HaProxy::new("haproxy").on(NODES);
+    for (name, port) in [("web", 9080), ("web-api", 9180)] {
+        let service = Service::new(name, images::GATEWAY).on(NODES);
+        let service = cluster.add(service.port("api", port));
+        haproxy = haproxy.balances(&service, "api", port + 10);
+    }
+    cluster.add(haproxy);
+    let checked = check(&cluster).unwrap_or_else(|report| panic!("{report:#?}"));
+    let declared = format!("{:?}", checked.declarations);
+    for name in ["BackendDownWebApi\"", "BackendDownWebApiApi\""] {
+        assert!(declared.contains(name), "{name}");
+    }
+}

@@ -1,5 +1,7 @@
 //! The names that alerts had up to 0.7.0. A running Prometheus, `guarantees.txt` and a team's own rules may still have them.
 
+use crate::localization::without_doubled_words;
+
 const RENAMED_ALERTS: [(&str, &str); 33] = [
     ("ArchiveHole", "WalArchiveGap"),
     ("ArchiveStands", "WalArchivingStalled"),
@@ -52,7 +54,7 @@ pub fn current_alert_name(old: &str) -> Option<String> {
         return Some((*new).to_owned());
     }
     if let Some(backend) = old.strip_prefix(PREFIX.0) {
-        return Some(format!("{}{backend}", PREFIX.1));
+        return Some(format!("{}{}", PREFIX.1, without_doubled_words(backend)));
     }
     let mut suffixes = SUFFIXES.iter();
     suffixes.find_map(|(suffix, new)| Some(format!("{}{new}", old.strip_suffix(suffix)?)))

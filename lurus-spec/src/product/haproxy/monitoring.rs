@@ -3,6 +3,7 @@
 use crate::component::Site;
 use crate::component::monitoring::{Alert, Dashboard, Metrics, Panel, RuleGroup, Severity, Unit};
 use crate::literal::{Duration, Name};
+use crate::localization::without_doubled_words;
 use crate::product::haproxy::{HaProxy, STATS};
 use crate::product::postgres::has_replicas;
 use crate::product::postgres::monitoring::time_series_panel;
@@ -45,7 +46,7 @@ pub(super) fn rules(haproxy: &HaProxy, site: &Site<'_>) -> RuleGroup {
                 "Applications on {{{{ $labels.host }}}} {reach}, so the most likely cause is an invalid configuration."
             ),
         ));
-    let group = match &haproxy.postgres {
+    let mut group = match &haproxy.postgres {
         Some(postgres) => with_database_alerts(group, has_replicas(site, &postgres.value)),
         None => group,
     };
@@ -57,11 +58,23 @@ pub(super) fn rules(haproxy: &HaProxy, site: &Site<'_>) -> RuleGroup {
         .nats
         .iter()
         .map(|set| (set.value.proxy_name(), set.value.nats.name()));
-    with_connection_alerts(balanced.chain(nats).fold(group, no_members_alert))
+    let backends = Vec::from_iter(balanced.chain(nats));
+    let names = Vec::from_iter(backends.iter().map(|(proxy, _)| camel_case(proxy)));
+    let short_names = Vec::from_iter(names.iter().map(|name| without_doubled_words(name)));
+    for ((backend, name), short) in backends.into_iter().zip(&names).zip(&short_names) {
+        // Two backends may differ only in a doubled word, and each alert needs a name of its own.
+        let is_unique = short_names.iter().filter(|other| *other == short).count() == 1;
+        group = no_members_alert(group, if is_unique { short } else { name }, backend);
+    }
+    with_connection_alerts(group)
 }
 
 /// The alert for an endpoint without a working member.
-fn no_members_alert(group: RuleGroup, (proxy, component): (String, &Name)) -> RuleGroup {
+fn no_members_alert(
+    group: RuleGroup,
+    name: &str,
+    (proxy, component): (String, &Name),
+) -> RuleGroup {
     let series = |instance: &str| {
         format!("haproxy_backend_status{{$job,{instance}proxy=\"{proxy}\",state=\"UP\"}}")
     };
@@ -74,7 +87,7 @@ fn no_members_alert(group: RuleGroup, (proxy, component): (String, &Name)) -> Ru
     ];
     group.procedures(&[("HAProxyBackendDown*", "no-backend")]).alert(
         Alert::new(
-            format!("HAProxyBackendDown{}", camel_case(&proxy)),
+            format!("HAProxyBackendDown{name}"),
             Severity::Critical,
             Duration::minutes(1),
             format!("{} == 0", series("")),
