@@ -46,10 +46,12 @@ fn a_cluster_that_never_ran_has_no_data_to_lose() {
     fixture.git(&["init", "--quiet"]);
     let change = || drop(fixture.rename(REDIS, "redis-1-data", "redis-1-store"));
     change();
+    fixture.run("diff", 1).assert_not_printed("--allow-danger");
     fixture.run("gen", 0).assert_prints("written: ");
     // With secrets, it may have run on this machine.
     fixture.run("secrets minimal", 0);
     change();
+    fixture.run("diff", 1).assert_prints("--allow-danger");
     fixture
         .run("gen", 1)
         .assert_prints("data of minimal is in danger");

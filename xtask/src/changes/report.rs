@@ -162,6 +162,13 @@ impl Report {
         }
     }
 
+    /// Leaves out the dangers of the clusters that have no data yet.
+    pub(crate) fn omit_dangers_of(&mut self, is_undeployed: impl Fn(&str) -> bool) {
+        let mut clusters = BTreeSet::from_iter(self.dangers.iter().map(|one| one.cluster.clone()));
+        clusters.retain(|cluster| is_undeployed(cluster));
+        self.dangers.retain(|one| !clusters.contains(&one.cluster));
+    }
+
     pub(crate) fn lacks_consent(&self) -> bool {
         self.dangers.iter().any(|danger| danger.allowed.is_none())
     }

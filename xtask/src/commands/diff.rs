@@ -5,7 +5,7 @@ use anstyle::{AnsiColor, Style};
 use clap::Args;
 use lurus_spec::Compiled;
 
-use crate::changes::danger::Consents;
+use crate::changes::danger::{Consents, is_undeployed};
 use crate::changes::dedup::{self, Edit};
 use crate::changes::report::{MAX_COMMENT_BYTES, Report};
 use crate::changes::{fits_screen, renamed, sealed};
@@ -110,6 +110,9 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
         user_impact,
     );
     report.has_base = commit.is_some();
+    if !report.has_base {
+        report.omit_dangers_of(|cluster| is_undeployed(workspace, cluster));
+    }
     let is_unchanged = comparison.changes.is_empty() && !report.has_other_changes();
     let edits = || dedup::edits(&description, &comparison, &report);
     let out = if arguments.message_format == Format::Json {

@@ -12,7 +12,7 @@ use lurus_spec::settings::Record;
 use walkdir::WalkDir;
 
 use super::term::{DangerKey, Edit};
-use super::undeployed::{MARK, marked_clusters, was_removed};
+use super::undeployed::{MARK, was_removed};
 use super::{Allowed, Danger};
 use crate::repo::commit::Commit;
 use crate::repo::workspace::Workspace;
@@ -111,10 +111,7 @@ impl Consents {
     ) -> Result<Self, Failure> {
         let generated = &workspace.generated;
         let Some(base) = base else {
-            return Ok(Self {
-                undeployed: marked_clusters(workspace),
-                ..Self::default()
-            });
+            return Ok(Self::default());
         };
         let (folder, mut all) = (Self::folder(generated), Self::read(generated)?);
         for (path, ..) in Commit::find(&folder, &base.revision)?.files()? {

@@ -25,7 +25,7 @@ pub(crate) fn is_undeployed(workspace: &Workspace, cluster: &str) -> bool {
 }
 
 /// The clusters whose marks still hold.
-pub(super) fn marked_clusters(workspace: &Workspace) -> BTreeSet<String> {
+fn marked_clusters(workspace: &Workspace) -> BTreeSet<String> {
     let holds = |cluster: &String| {
         !has_secrets(workspace, cluster) && !was_removed(&workspace.generated, cluster, "--all")
     };
