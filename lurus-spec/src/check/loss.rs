@@ -25,7 +25,7 @@ use topology::{Condition, Domain, DomainMembers, Topology};
 
 pub(crate) use clients::{client_conditions, reached_by_lists};
 pub use outages::outages;
-pub(crate) use sites::{SiteClaim, site_claims};
+pub(crate) use sites::{SiteClaim, site_claims, site_routes};
 pub use table::{MinimalOutage, ServingCondition, SurvivalRow, survival_table};
 pub(crate) use timed_claims::{TimedClaim, timed_claims};
 pub(crate) use topology::all_needs;

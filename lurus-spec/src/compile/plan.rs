@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::check::loss::all_needs;
+use crate::check::loss::{all_needs, site_routes};
 use crate::compile::data_settings::data_settings;
 use crate::compile::unsupported;
 use crate::component::pushed_images::{is_pushed_pin, use_pushed_images};
@@ -133,6 +133,7 @@ pub fn lower(checked: &Checked<'_>, target: &dyn Platform) -> Plan {
         connection_files: checked.cluster.with_connection_files(),
         order,
         calls: calls(checked),
+        site_routes: site_routes(&checked.site),
         operations,
         drift_checks,
         drift_exporters: tell_differences.map(|(name, _)| name.clone()).collect(),

@@ -1,5 +1,7 @@
 //! What an edge does beyond routing.
 
+use std::collections::BTreeSet;
+
 use crate::literal::Name;
 use crate::report::Origin;
 
@@ -14,6 +16,17 @@ pub(crate) struct ServedDetails {
     pub(crate) compresses: bool,
     /// How its edge orders certificates.
     pub(crate) acme: Option<Acme>,
+}
+
+/// A route of a domain name, with the components that its requests reach.
+#[derive(Clone, Debug)]
+pub struct SiteRoute {
+    /// Its prefix or its regular expression.
+    pub paths: String,
+    /// The edge, and the proxies behind it.
+    pub proxies: BTreeSet<Name>,
+    /// The components that answer.
+    pub servers: BTreeSet<Name>,
 }
 
 /// The certificates that an edge orders, and from which CA.

@@ -140,6 +140,7 @@ pub(crate) use fallback_proxies::FallbackProxies;
 pub use flow::{Egress, EgressNetwork, ExternalClients, ExternalServer, Flow, Ingress};
 pub use gate::{Gate, GatedStep};
 pub use host_service::{FloatingIp, HostFile, HostService, KernelSetting};
+pub use http::SiteRoute;
 pub(crate) use http::{Acme, DeniedPath, ServedDetails};
 pub use index::Index;
 pub use internal::Issuer;
@@ -237,6 +238,8 @@ pub struct Plan {
     pub order: Vec<StartStep>,
     /// For each application and each proxy between applications, the components without which its requests fail.
     pub calls: BTreeMap<Name, BTreeSet<Name>>,
+    /// The routes of each domain name.
+    pub site_routes: BTreeMap<DomainName, Vec<SiteRoute>>,
     /// The operating procedures of each component, with the addresses of this plan.
     pub operations: BTreeMap<Name, Vec<Procedure>>,
     /// How to detect drift in each running component.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use lurus_spec::literal::Name;
+use lurus_spec::localization::format_list;
 use lurus_spec::plan::{Kind, Plan};
 use lurus_spec::targets::hosts::Hosts;
 
@@ -35,7 +36,10 @@ pub(crate) fn user_impact(plan: &Plan, disturbance: &Disruption) -> Vec<String> 
             && LeaderWatch::of(&Hosts, plan, component, true)
                 .is_some_and(|watch| watch.is_switchover())
     });
-    let callers = callers(plan, &down);
+    let failing = with_callers(plan, &down);
+    let sites = failing_sites(plan, &down, &failing);
+    let mut callers = &services(plan) & &failing;
+    callers.retain(|name| !down.contains(name));
     let [down, callers, paused] =
         [down, callers, paused].map(|names| Vec::from_iter(names.iter().map(ToString::to_string)));
     let clauses = [
@@ -57,6 +61,7 @@ pub(crate) fn user_impact(plan: &Plan, disturbance: &Disruption) -> Vec<String> 
                 " can fail too, because they need what is down"
             },
         ),
+        ("requests to ", &sites, " can fail"),
         (
             "clients of ",
             &disturbance.unreachable,
@@ -76,8 +81,8 @@ pub(crate) fn user_impact(plan: &Plan, disturbance: &Disruption) -> Vec<String> 
         .collect()
 }
 
-/// The other services that need what is down, directly or through further services and proxies.
-fn callers<'p>(plan: &'p Plan, down: &BTreeSet<&'p Name>) -> BTreeSet<&'p Name> {
+/// What is down, and what needs it, directly or through further services and proxies.
+fn with_callers<'p>(plan: &'p Plan, down: &BTreeSet<&'p Name>) -> BTreeSet<&'p Name> {
     let mut failing = down.clone();
     let mut next = Vec::from_iter(down.iter().copied());
     while let Some(name) = next.pop() {
@@ -88,10 +93,29 @@ fn callers<'p>(plan: &'p Plan, down: &BTreeSet<&'p Name>) -> BTreeSet<&'p Name> 
         let calling = calling.map(|(caller, _)| caller);
         next.extend(calling.filter(|caller| failing.insert(*caller)));
     }
+    failing
+}
+
+fn services(plan: &Plan) -> BTreeSet<&Name> {
     let workloads = plan.workloads.iter();
     let services = workloads.filter(|own| own.connections.is_some() && own.kind == Kind::Service);
-    let services = services.map(|own| &own.component);
-    services
-        .filter(|name| failing.contains(name) && !down.contains(name))
-        .collect()
+    services.map(|own| &own.component).collect()
+}
+
+/// The domain names whose requests can fail, each with those routes if it has others too.
+fn failing_sites(plan: &Plan, down: &BTreeSet<&Name>, failing: &BTreeSet<&Name>) -> Vec<String> {
+    let sites = plan.site_routes.iter().filter_map(|(domain, routes)| {
+        // A proxy counts as failing with any of its backends, also one that these requests never reach.
+        let affected = routes.iter().filter(|route| {
+            route.proxies.iter().any(|name| down.contains(name))
+                || route.servers.iter().any(|name| failing.contains(name))
+        });
+        let paths = Vec::from_iter(affected.map(|route| &route.paths));
+        match paths.len() {
+            0 => None,
+            all if all == routes.len() => Some(domain.to_string()),
+            _ => Some(format!("{domain} ({})", format_list(paths))),
+        }
+    });
+    sites.collect()
 }

@@ -7,6 +7,7 @@ use crate::component::{Declarations, HttpRoute, HttpSite, Site, name_of};
 use crate::literal::{DomainName, Name};
 use crate::localization::format_list;
 use crate::model::Loss;
+use crate::plan::SiteRoute;
 
 /// One claim, for one domain name of an edge.
 pub(crate) struct SiteClaim<'a> {
@@ -45,15 +46,13 @@ impl SiteOutage<'_> {
     }
 }
 
-pub(crate) fn site_claims<'a>(
-    site: &Site<'a>,
-    declarations: &'a Declarations,
-) -> Vec<SiteClaim<'a>> {
-    let cluster = site.description;
-    let claims = cluster.survives.iter().map(|claim| &claim.value);
-    let claims = Vec::from_iter(claims.filter(|claim| claim.count > 0));
+/// An edge, one of its domain names, and the routes of that.
+type PublicSite<'a> = (&'a Name, DomainName, Vec<HttpRoute>);
+
+/// The sites that have routes, and the proxies behind the edges.
+fn sites_and_proxies<'a>(site: &Site<'a>) -> (Vec<PublicSite<'a>>, BTreeMap<&'a Name, HttpSite>) {
     let (mut public, mut proxies) = (Vec::new(), BTreeMap::new());
-    for component in &cluster.components {
+    for component in &site.description.components {
         let name = name_of(component.as_ref());
         for served in component.http_role().sites {
             match served.name.clone() {
@@ -63,6 +62,37 @@ pub(crate) fn site_claims<'a>(
             }
         }
     }
+    (public, proxies)
+}
+
+/// The routes of each domain name, with the components that their requests reach.
+pub(crate) fn site_routes(site: &Site<'_>) -> BTreeMap<DomainName, Vec<SiteRoute>> {
+    let (public, proxies) = sites_and_proxies(site);
+    let mut all: BTreeMap<DomainName, Vec<SiteRoute>> = BTreeMap::new();
+    for (edge, domain, routes) in public {
+        all.entry(domain)
+            .or_default()
+            .extend(routes.iter().map(|route| {
+                let mut path = RequestPath::default();
+                path.follow_route(route, &proxies);
+                SiteRoute {
+                    paths: route.paths().to_owned(),
+                    proxies: path.proxies.into_iter().chain([edge]).cloned().collect(),
+                    servers: path.servers.into_iter().cloned().collect(),
+                }
+            }));
+    }
+    all
+}
+
+pub(crate) fn site_claims<'a>(
+    site: &Site<'a>,
+    declarations: &'a Declarations,
+) -> Vec<SiteClaim<'a>> {
+    let cluster = site.description;
+    let claims = cluster.survives.iter().map(|claim| &claim.value);
+    let claims = Vec::from_iter(claims.filter(|claim| claim.count > 0));
+    let (public, proxies) = sites_and_proxies(site);
     if claims.is_empty() || public.is_empty() {
         return Vec::new();
     }

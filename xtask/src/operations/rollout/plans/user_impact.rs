@@ -2,7 +2,7 @@
 
 use std::any::Any;
 
-use lurus_spec::prelude::{ImageRef, Patroni, Redis, Service};
+use lurus_spec::prelude::{Certificate, ImageRef, Nginx, Patroni, Redis, Service, VirtualHost};
 
 use super::*;
 use crate::changes::Disruption;
@@ -91,7 +91,23 @@ fn an_outage_follows_the_calls_between_services() {
         let main = cluster.add(main.env("QUEUE_CA", queue.url().ca_file()));
         let sync = cluster.add(service("sync", 7200).env("MAIN", main.url()));
         cluster.add(service("push", 7300).env("SYNC", sync.url()));
-        cluster.add(service("copes", 7400).env("MAIN", main.url().optional()));
+        let copes = cluster.add(service("copes", 7400).env("MAIN", main.url().optional()));
+        let site = |name: &str| VirtualHost::new(format!("{name}.example.org"));
+        for component in &mut cluster.components {
+            let component: &mut dyn Any = component.as_mut();
+            if let Some(edge) = component.downcast_mut::<Nginx>() {
+                *edge = edge
+                    .clone()
+                    .certificate(Certificate::new("org").covers("*.example.org"))
+                    .serves(site("chat").route("/", sync.http()))
+                    .serves(site("docs").route("/", copes.http()))
+                    .serves(
+                        site("www")
+                            .route("/", copes.http())
+                            .route("/media/", main.http()),
+                    );
+            }
+        }
         cluster
     });
     let restart = |member: &str| {
@@ -101,13 +117,18 @@ fn an_outage_follows_the_calls_between_services() {
         };
         user_impact(&described.compiled[0].plans["hosts"], &disturbance).join("; ")
     };
+    let sites = "requests to chat.example.org, www.example.org (/media/) can fail";
     assert_eq!(
         restart("main-1"),
-        "main is down while it restarts; push, sync can fail too, because they need what is down"
+        format!(
+            "main is down while it restarts; push, sync can fail too, because they need what is down; {sites}"
+        )
     );
     assert_eq!(
         restart("queue-1"),
-        "queue is down while it restarts; main, push, sync can fail too, because they need what is down"
+        format!(
+            "queue is down while it restarts; main, push, sync can fail too, because they need what is down; {sites}"
+        )
     );
     assert_eq!(restart("push-1"), "push is down while it restarts");
 }
