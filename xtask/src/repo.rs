@@ -10,4 +10,5 @@ mod edits;
 pub mod manifest;
 pub(crate) mod pin_file;
 pub mod sync;
+mod variable_names;
 pub(crate) mod workspace;

@@ -12,6 +12,7 @@ use lurus_spec::{Compiled, compile};
 
 use crate::repo::edits::annotate_with_edits;
 use crate::repo::sync::{Mode, Outcome, Scope, make_mounts_readable, sync};
+use crate::repo::variable_names::use_variable_names;
 use crate::repo::workspace::Workspace;
 use crate::system::outcome::Failure;
 use crate::system::terminal::{ERROR, WARNING, eprint, pluralize};
@@ -118,6 +119,7 @@ pub(crate) fn check_and_compile_in<'c>(
     let mut validated = check_and_compile(clusters);
     for (cluster, report, _) in &mut validated {
         annotate_with_edits(workspace, cluster, report);
+        use_variable_names(report, |file| workspace.source(file));
     }
     validated
 }
