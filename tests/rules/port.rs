@@ -60,3 +60,19 @@ pub(crate) fn l0304() -> Cluster {
     );
     cluster
 }
+
+#[test]
+fn a_conflict_names_the_options_that_set_the_ports() {
+    let mut cluster = empty();
+    cluster.add(Prometheus::new("prometheus").on([NODE_1]));
+    cluster.add(Nats::new("nats").on([NODE_1]).monitor_port(9090));
+    let web = Service::new("web", ImageRef::new("nats")).on([NODE_1]);
+    cluster.add(web.port("http", 7777));
+    let report = format!("{:?}", crate::compiled::described(&cluster));
+    for options in [
+        "`.monitor_port(…)` on `nats` or `.port(…)` on `prometheus`",
+        "`.exporter_port(…)` on `nats` or `.port(…)` on `web`",
+    ] {
+        assert!(report.contains(options), "{report}");
+    }
+}

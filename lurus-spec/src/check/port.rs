@@ -75,7 +75,17 @@ fn check_port_conflicts(view: &View<'_>, report: &mut Report) {
         let (times, hosts) = (listeners.len(), format_list(hosts));
         let finding =
             PORT_CONFLICT_RULE.error(format!("port {port} is used {times} times on {hosts}"));
-        let mut help = "set another port on one of them, or place it on other hosts".to_owned();
+        let setters = listeners
+            .iter()
+            .filter_map(|listener| port_setter(view, *listener, port));
+        let setters = Vec::from_iter(BTreeSet::from_iter(setters));
+        let mut help = match setters.is_empty() {
+            true => "set another port on one of them, or place it on other hosts".to_owned(),
+            false => format!(
+                "set another port with {}, or place one of them on other hosts",
+                setters.join(" or ")
+            ),
+        };
         let mapped = listeners
             .iter()
             .find_map(|(_, group, name)| port_mapping_help(view, group, name, port));
@@ -94,6 +104,24 @@ fn check_port_conflicts(view: &View<'_>, report: &mut Report) {
         report.push(label_origins(finding, labels).help(help));
     }
     check_default_ssh_port(view, report);
+}
+
+/// The option that has set a port, or else the one that has it as its default, with its component.
+fn port_setter(view: &View<'_>, (origin, group, _): Listener<'_>, port: Port) -> Option<String> {
+    let (component, _) = view.groups().find(|(_, one)| one.name == *group)?;
+    let (settings, number) = (component.settings(), port.to_string());
+    let name = &component.meta().name;
+    let option = match *origin == name.origin {
+        true => {
+            let options = component.manual().options.iter();
+            let mut options = options.filter(|one| one.name.ends_with("port"));
+            options
+                .find(|one| one.default == Some(number.as_str()))?
+                .name
+        }
+        false => settings.iter().find(|set| set.origin == *origin)?.option,
+    };
+    Some(format!("`.{option}(…)` on `{}`", name.value))
 }
 
 /// More help for a component whose image may be unable to listen on another port.

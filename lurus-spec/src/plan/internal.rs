@@ -6,6 +6,7 @@ use super::recovery_server::RecoveryServer;
 use super::removal_guard::RemovalGuard;
 use super::{ConfigFile, KernelSetting, PortName, Text};
 use crate::literal::Name;
+use crate::report::Origin;
 
 /// They share one field of a [`Workload`](super::Workload), because a private field would forbid `Workload { command, ..base }` in other crates.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +25,8 @@ pub struct WorkloadInternals {
     pub needs_one_architecture: bool,
     /// The percentage of its host's disk that a member's volume takes; 0 if that has a fixed size.
     pub(crate) disk_percent: u64,
+    /// Where the setting is that decides the size of a volume, by the volume's name.
+    pub(crate) volume_size_origins: BTreeMap<&'static str, Origin>,
     /// A command that prints the active alerts as JSON: `data.alerts`, each with `state`, `labels` and `annotations`.
     pub active_alerts_command: Option<Vec<Text>>,
     /// The command of `cargo xtask queries`.

@@ -8,7 +8,7 @@ use crate::component::{Check, Rule, label_origins};
 use crate::literal::{HostName, Size};
 use crate::model::Host;
 use crate::plan::{MAX_LOG_FILE_SIZE, MAX_LOG_FILES, Member, Plan, Volume, Workload};
-use crate::report::{Diagnostic, Report};
+use crate::report::{Diagnostic, Origin, Report};
 
 pub(super) const DISK_RULE: Rule = Rule {
     code: "L0510",
@@ -29,8 +29,8 @@ large (retention, memory of a store, size of streams), or move a component to an
 /// The percentage of a disk that volumes and logs may fill.
 const USABLE_PERCENT: u64 = 85;
 
-/// The number of a host's members, and the volumes that they may fill.
-type DiskUsage<'a> = (u32, Vec<(&'a Member, &'a Volume)>);
+/// The number of a host's members, and the volumes that they may fill, each with the place that decides its size.
+type DiskUsage<'a> = (u32, Vec<(&'a Member, &'a Volume, &'a Origin)>);
 
 pub(crate) fn check_disk(plan: &Plan, report: &mut Report) {
     let mut hosts: BTreeMap<&HostName, DiskUsage<'_>> = BTreeMap::new();
@@ -38,12 +38,10 @@ pub(crate) fn check_disk(plan: &Plan, report: &mut Report) {
         for member in &workload.members {
             let (members, volumes) = hosts.entry(&member.host).or_default();
             *members += 1;
-            volumes.extend(
-                workload
-                    .volumes_of(member)
-                    .iter()
-                    .map(|volume| (member, volume)),
-            );
+            volumes.extend(workload.volumes_of(member).iter().map(|volume| {
+                let origin = workload.internal.volume_size_origins.get(volume.name);
+                (member, volume, origin.unwrap_or(&member.origin))
+            }));
         }
     }
     for (name, kept) in hosts {
@@ -58,7 +56,7 @@ fn disk_full_finding(
     host: &Host,
     (members, mut volumes): DiskUsage<'_>,
 ) -> Option<Diagnostic> {
-    let stored = sum(volumes.iter().map(|(_, volume)| volume.size));
+    let stored = sum(volumes.iter().map(|(_, volume, _)| volume.size));
     let logs = MAX_LOG_FILE_SIZE.saturating_mul(u64::from(MAX_LOG_FILES) * u64::from(members));
     // On a platform, containers keep their log files.
     let logs = plan.journal_size.map_or(logs, |journal| journal.max(logs));
@@ -78,14 +76,14 @@ fn disk_full_finding(
             format!("{} of {disk} may be used", usable.rounded()),
         );
     // The order of names decides between equal volumes.
-    volumes.sort_by_key(|(member, volume)| (Reverse(volume.size), &member.name, volume.name));
+    volumes.sort_by_key(|(member, volume, _)| (Reverse(volume.size), &member.name, volume.name));
     let rest = omitted_count_text(volumes.len(), "volume");
     let largest = volumes
         .into_iter()
         .take(MAX_LISTED)
-        .map(|(member, volume)| {
+        .map(|(member, volume, origin)| {
             let (name, size) = (Workload::volume(member, volume), volume.size.rounded());
-            (&member.origin, format!("{name} may hold {size}"))
+            (origin, format!("{name} may hold {size}"))
         });
     Some(
         label_origins(finding, largest)

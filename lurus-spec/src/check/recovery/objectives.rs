@@ -15,7 +15,7 @@ is left. With backups every 6 hours that take up to one hour, that is up to 7 ho
 WAL archiving loses only the WAL that was not archived yet. The upload to an off-site bucket counts too if one host has both the data and the
 backups, or with `.survives_break_in()`.
 
-Claim an RPO that the schedule can meet, or back up more often. If only some components need it, give them a claim of their own:
+Back up more often, or claim an RPO that the schedule can meet. If only some components need it, give them a claim of their own:
 `cluster.recovers(Recovery::to(&backups).of(&pg).losing("1m").within("30m"))`."#,
     source: "PostgreSQL, continuous archiving: archive_timeout; for scheduled backups, the longest interval of their schedule",
     check: Check::Described(check_rpo),
@@ -128,8 +128,13 @@ fn check_rpo(view: &View<'_>, report: &mut Report) {
                 likely_variable_name(first)
             ));
         }
+        let scope = if gap.is_general {
+            " for all its stores"
+        } else {
+            ""
+        };
         report.push(finding.help(format!(
-            "write `.losing(\"{achieved}\")`, or change `{option}` of `{backups}` so that less is lost"
+            "change `{option}` of `{backups}` so that less is lost; or weaken the claim{scope}, with `.losing(\"{achieved}\")`"
         )));
     }
 }
@@ -154,7 +159,7 @@ fn check_rto(view: &View<'_>, report: &mut Report) {
                 .primary(claimed.origin.clone(), format!("claims at most {longest}"))
                 .secondary(place, format!("`{backups}` has this much data to restore"))
                 .help(format!(
-                    "write `.within(\"{promised}\")`, or the amount of data in `.data(…)` of `{backups}`; without that, full volumes are assumed"
+                    "write the amount of data in `.data(…)` of `{backups}`, because without it full volumes are assumed; or weaken the claim, with `.within(\"{promised}\")`"
                 )),
         );
     }

@@ -80,6 +80,7 @@ impl BackupLowering<'_> {
             status: Some(inline_script(include_str!("summary.sh"), [page])),
             internal: WorkloadInternals {
                 is_program: Some(is_program),
+                volume_size_origins: [(VOLUME, backups.disk_or_default().origin)].into(),
                 ..WorkloadInternals::default()
             },
             ..self.python_workload(

@@ -10,7 +10,7 @@ use crate::localization::Words;
 use crate::model::Encryption;
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Cost, CpuFeatures, Health, Kind, Resources, Stop,
-    Symbol, Text, Tls, Volume, Workload, checked, sorted_unique,
+    Symbol, Text, Tls, Volume, Workload, WorkloadInternals, checked, sorted_unique,
 };
 use crate::product::clickhouse::{
     CLIENT_MEMORY, ClickHouse, ClickHouseDatabase, DATABASE, HTTP, HTTPS, METRICS, NATIVE,
@@ -207,6 +207,10 @@ fn server_workload(clickhouse: &ClickHouse, lowering: &Lowering<'_>) -> Workload
             Duration::secs(60),
         )),
         liveness: Some(probe(http, "/ping")),
+        internal: WorkloadInternals {
+            volume_size_origins: [("data", clickhouse.disk_or_default().origin)].into(),
+            ..WorkloadInternals::default()
+        },
         stop: Stop {
             signal: None,
             grace: Duration::secs(60),

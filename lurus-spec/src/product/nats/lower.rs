@@ -270,6 +270,7 @@ fn server_workload(nats: &Nats, lowering: &Lowering<'_>) -> Workload {
         status: Some(super::health::status(nats)),
         internal: WorkloadInternals {
             startup_check: Some(caught_up_check()),
+            volume_size_origins: [("data", nats.max_file_store_or_default().origin)].into(),
             ..WorkloadInternals::default()
         },
         ..lowering.workload(

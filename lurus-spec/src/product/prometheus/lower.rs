@@ -99,6 +99,7 @@ pub(super) fn lower(prometheus: &Prometheus, lowering: &Lowering<'_>) -> Vec<Wor
         },
         internal: WorkloadInternals {
             active_alerts_command: Some(firing_alerts_command()),
+            volume_size_origins: [("data", prometheus.disk_or_default().origin)].into(),
             ..WorkloadInternals::default()
         },
         ..lowering.workload(

@@ -57,7 +57,7 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
     };
     let first = service.first_port();
     let live = service.liveness.as_ref();
-    let workload = lowering.workload(
+    let mut workload = lowering.workload(
         meta,
         name,
         summary,
@@ -83,6 +83,9 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
     let mut ports = service.ports.iter().map(|set| set.value.name);
     let first_tcp = ports.find(|port| service.udp.iter().all(|set| set.value != *port));
     let user = service.user.as_ref().map(|set| set.value);
+    let volumes = service.volumes.iter();
+    let origins = volumes.map(|set| (set.value.name, set.origin.clone()));
+    workload.internal.volume_size_origins = origins.collect();
     vec![Workload {
         config: files.config,
         file_secrets: files.secrets,

@@ -65,6 +65,13 @@ impl SizeOptions<'_> {
             .filter(|_| self.disk.is_none() && site.is_production());
         internal.disk_percent = share.map_or(0, |set| set.value.percent());
         internal.needs_one_architecture = true;
+        let origin = self
+            .disk
+            .map(|set| &set.origin)
+            .or(share.map(|set| &set.origin));
+        let volumes = members.volumes.iter();
+        let origins = volumes.filter_map(|volume| Some((volume.name, origin?.clone())));
+        internal.volume_size_origins = origins.collect();
     }
 
     /// The sizes that rules judge: a developer's machine gets less, but never meets the load.

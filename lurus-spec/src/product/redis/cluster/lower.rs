@@ -10,7 +10,7 @@ use crate::localization::Words;
 use crate::model::Encryption;
 use crate::plan::{
     Body, ClientAccess, ConfigDir, ConfigFile, Console, Cost, Health, Kind, Resources, Steps, Stop,
-    Symbol, Text, Workload, WorkloadInternals, checked,
+    Symbol, Text, Workload, checked,
 };
 use crate::product::common::inline_script;
 use crate::product::redis::cluster::{BUS, RedisCluster, layout, membership, scaling};
@@ -111,10 +111,6 @@ fn members_workload(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
         )),
         status: Some(server::lag_summary_command(&local_client)),
         membership: membership::membership_contract(redis, lowering),
-        internal: WorkloadInternals {
-            startup_check: Some(caught_up_check(redis, lowering)),
-            ..WorkloadInternals::default()
-        },
         // `-c` follows each key to the master of its shard.
         console: Some(Console {
             command: local_client
@@ -152,6 +148,7 @@ fn members_workload(redis: &RedisCluster, lowering: &Lowering<'_>) -> Workload {
             Cost::Steps(Steps::rolling_restart(restart)),
         )
     };
+    members.internal.startup_check = Some(caught_up_check(redis, lowering));
     let settle = membership::failback_script(redis, lowering);
     members.config[0].files.push(settle);
     members

@@ -14,7 +14,8 @@ use crate::literal::{Duration, Name, Size};
 use crate::localization::Words;
 use crate::model::{ChangeCost, Encryption, Meta, OptionDoc, Setting, Upgrade, VersionStep};
 use crate::plan::{
-    Body, ConfigDir, ConfigFile, Cost, Resources, Symbol, Text, Tls, Volume, Workload, checked,
+    Body, ConfigDir, ConfigFile, Cost, Resources, Symbol, Text, Tls, Volume, Workload,
+    WorkloadInternals, checked,
 };
 use crate::product::redis::common::{CLIENT, MIN_BUFFER_MEMORY, tls};
 use crate::report::Diagnostic;
@@ -226,6 +227,10 @@ pub(in crate::product) fn workload(
             .map(Into::into)
             .collect(),
         tls: files,
+        internal: WorkloadInternals {
+            volume_size_origins: [("data", data.origin.clone())].into(),
+            ..WorkloadInternals::default()
+        },
         ..lowering.workload(
             meta,
             name,
