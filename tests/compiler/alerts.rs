@@ -419,7 +419,7 @@ fn no_alert_has_a_doubled_word_in_its_name() {
 fn backends_that_differ_only_in_a_doubled_word_keep_it() {
     let mut cluster = on_nodes("doubled");
     let mut haproxy = HaProxy::new("haproxy").on(NODES);
-    for (name, port) in [("web", 9080), ("web-api", 9180)] {
+    for (name, port) in [("web", 9080_u16), ("web-api", 9180)] {
         let service = Service::new(name, images::GATEWAY).on(NODES);
         let service = cluster.add(service.port("api", port));
         haproxy = haproxy.balances(&service, "api", port + 10);

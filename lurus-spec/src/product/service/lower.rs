@@ -83,9 +83,7 @@ pub(super) fn lower(service: &Service, lowering: &Lowering<'_>) -> Vec<Workload>
     let mut ports = service.ports.iter().map(|set| set.value.name);
     let first_tcp = ports.find(|port| service.udp.iter().all(|set| set.value != *port));
     let user = service.user.as_ref().map(|set| set.value);
-    let volumes = service.volumes.iter();
-    let origins = volumes.map(|set| (set.value.name, set.origin.clone()));
-    workload.internal.volume_size_origins = origins.collect();
+    workload.internal.volume_size_origins = service.volume_origins().collect();
     vec![Workload {
         config: files.config,
         file_secrets: files.secrets,

@@ -173,6 +173,11 @@ impl Service {
         volumes.collect()
     }
 
+    pub(super) fn volume_origins(&self) -> impl Iterator<Item = (&'static str, Origin)> {
+        let volumes = self.volumes.iter();
+        volumes.map(|set| (set.value.name, set.origin.clone()))
+    }
+
     pub(super) fn shared_volumes(&self) -> Vec<SharedVolume> {
         let volumes = self
             .borrowed_volumes()
