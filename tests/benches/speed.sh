@@ -97,7 +97,7 @@ trace_ssh
 for version in ${VERSIONS:-old new}; do
     "$machines" down
     "get_$version"
-    rm -rf "$work/generated" "$work/.git"
+    rm -rf "$work/generated" "$work/secrets" "$work/consent" "$work/.git"
     new_repository
     hosts_for "$version"
 
