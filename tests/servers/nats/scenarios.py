@@ -6,6 +6,7 @@ import json
 import sys
 from pathlib import Path
 
+from nats.js.api import StreamSource
 from nats.js.errors import APIError, KeyNotFoundError
 from servers import Servers, eventually, files_of, prepare
 
@@ -14,7 +15,7 @@ MIB = 2**20
 
 async def use(servers):
     """Uses the described streams and the bucket, and leaves 24 messages in them."""
-    js = (await servers.connect()).jetstream()
+    js = await servers.jetstream()
     await js.publish("größe.it's.a\\\"<&.$(id)", b"odd")
     sessions = await js.key_value("sessions")
     for value in b"1234":
@@ -58,7 +59,7 @@ def relaid(node):
 
 async def cluster(deployment):
     servers = Servers(deployment)
-    js = (await servers.connect()).jetstream()
+    js = await servers.jetstream()
     # As 0.5.0 created it.
     await js.add_stream(name="JOBS", subjects=["jobs.>"], retention="interest", discard="old", num_replicas=3, max_bytes=2 * MIB)
     await js.add_stream(name="OWN", subjects=["own"], num_replicas=3)
@@ -101,7 +102,7 @@ async def cluster(deployment):
 
 async def adoption(deployment):
     servers = Servers(deployment)
-    js = (await servers.connect()).jetstream()
+    js = await servers.jetstream()
     own = {"max_msgs_per_subject": 5, "allow_rollup_hdrs": True, "max_age": 3600, "description": 'it\'s "ö" \\u003e\n\\'}
     before = (await js.add_stream(name="ORDERS", subjects=["orders.>"], **own)).config
     await js.publish("orders.new", b"kept")
@@ -154,7 +155,7 @@ async def shrinking(one, three):
     servers.stop()
     servers = Servers(one)
     servers.task()
-    js = (await servers.connect()).jetstream()
+    js = await servers.jetstream()
     assert not any(info.state.messages for info in await js.streams_info())
     assert list(Path("nats-1/data").glob("jetstream-*/APP/streams/ORDERS"))
     # What `restore` does.
@@ -163,7 +164,7 @@ async def shrinking(one, three):
     servers.task()
     assert servers.backups("restore") == 25
     eventually(servers.failing_gates, [])
-    js = (await servers.connect()).jetstream()
+    js = await servers.jetstream()
     orders = (await js.stream_info("ORDERS")).config
     assert (orders.num_replicas, orders.max_msgs_per_subject) == (1, 7)
     assert (await (await js.key_value("sessions")).get("ada")).value == b"4"
@@ -173,7 +174,7 @@ async def shrinking(one, three):
 
 async def own_writes(deployment):
     servers = Servers(deployment)
-    js = (await servers.connect()).jetstream(timeout=60)
+    js = await servers.jetstream()
     # As 0.7.0 created it.
     await js.create_key_value(bucket="sessions", replicas=3, direct=True)
     servers.task()
@@ -190,7 +191,7 @@ async def own_writes(deployment):
 async def defaults(deployment, history, full):
     """A default neither deletes messages nor stops publishers. The other deployments follow the advice of the refusals."""
     servers = Servers(deployment)
-    js = (await servers.connect()).jetstream()
+    js = await servers.jetstream()
     # As 0.7.0 left them.
     await js.add_stream(name="ORDERS", subjects=["orders.>"], max_bytes=1024 * MIB, discard="old")
     sessions = await js.create_key_value(bucket="sessions", history=5)
@@ -228,7 +229,7 @@ async def defaults(deployment, history, full):
 async def in_turn(*deployments):
     """After each description, the streams are the same as on a server that has never had another."""
     servers = Servers(deployments[0])
-    js = (await servers.connect()).jetstream()
+    js = await servers.jetstream()
 
     async def configs():
         return {info.config.name: info.config for info in await js.streams_info()}
@@ -245,15 +246,17 @@ async def in_turn(*deployments):
 
 
 async def subjects(deployment, verdicts):
-    js = (await Servers(deployment).connect()).jetstream()
-    for subject, is_valid in verdicts.items():
+    js = await Servers(deployment).jetstream()
+    # The server removes the folders of its last stream in the background, and a new stream may lose them.
+    await js.add_stream(name="KEPT", sources=[StreamSource(name="NONE")])
+    for number, (subject, is_valid) in enumerate(verdicts.items()):
         try:
-            await js.add_stream(name="S", subjects=[subject])
+            await js.add_stream(name=f"S{number}", subjects=[subject])
         except APIError as error:
             assert not is_valid, (subject, error)
         else:
             assert is_valid, subject
-            await js.delete_stream("S")
+            await js.delete_stream(f"S{number}")
 
 
 prepare()

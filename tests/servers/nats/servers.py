@@ -127,3 +127,7 @@ class Servers:
     async def connect(self):
         tls = ssl.create_default_context(cafile="tls/ca.crt") if self.has_tls else None
         return await nats.connect("nats://app:secret@10.0.1.11:4222", tls=tls)
+
+    async def jetstream(self):
+        """Each write is flushed, which can take longer than the default 5 s while other tests use the disk."""
+        return (await self.connect()).jetstream(timeout=60)

@@ -107,7 +107,7 @@ class Nats:
             self.servers.task()
 
     async def stream(self):
-        self.js = self.js or (await self.servers.connect()).jetstream(timeout=60)
+        self.js = self.js or await self.servers.jetstream()
         return self.js
 
     async def write(self, number):
