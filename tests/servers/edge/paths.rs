@@ -22,11 +22,9 @@ fn assert_answers(network: &Network, expected: &[(&str, &str)]) {
     );
     for (path, answer) in expected {
         let url = format!("https://{NAME}{path}");
-        assert_eq!(
-            network.fetch(CLIENT, EDGE, &["--data", "a=b", &url]),
-            *answer,
-            "{path}"
-        );
+        // Over HTTP/2, a refusal before the body has arrived ends with RST_STREAM, and curl 7 then drops the response.
+        let post = ["--http1.1", "--data", "a=b", &url];
+        assert_eq!(network.fetch(CLIENT, EDGE, &post), *answer, "{path}");
     }
 }
 
