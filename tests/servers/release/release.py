@@ -7,6 +7,7 @@ namespace of one container that has no other network. The current folder has `pl
 import http.client
 import json
 import os
+import re
 import ssl
 import subprocess
 import sys
@@ -157,7 +158,9 @@ class Site:
         left, begin = direct["instances"][0]["servers"], time.monotonic()
         assert not self.edge("take_out", 50, *left) and time.monotonic() - begin < 40
         [busy] = [one for one in proxied["instances"] if one["name"] == stream.headers["X-Instance"]]
-        assert self.drain(busy, 1).endswith(": 1\n")
+        # A readiness check may be under way beside the stream.
+        report = self.drain(busy, 1)
+        assert re.search(r"outlast the drain time of .*: [1-3]\n", report), report
 
         # What an interrupted rollout leaves is reported, and the next one clears it.
         assert f"no requests to {left[0]}," in self.edge("compare")
