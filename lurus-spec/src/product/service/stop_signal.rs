@@ -15,9 +15,13 @@ Write `exec` before the program, so that it replaces the shell:
 
     .command(["sh", "-c", "worker prepare && exec worker run"])
 
-`exec` has no effect in a pipeline. Leave `| tee FILE` out: the output of a container is collected as its log.
+Nothing runs after `exec`, and it has no effect in a pipeline. Leave `| tee FILE` out: the output of a container is collected as its log.
 
 A script that has to keep running handles the signal itself. With `trap 'exit 0' TERM`, it exits once the current command has ended.
+If several programs run at once, it passes the signal on and waits for them:
+
+    trap 'trap "" TERM; kill 0; wait' TERM; producer | consumer & wait
+
 Migrations, setups and scheduled services run to their end, and need none of this."#,
     source: "POSIX, Shell Command Language: exec and trap",
     check: Check::Described(check),
@@ -32,6 +36,11 @@ fn check(view: &View<'_>, report: &mut Report) {
             let Some((why, help)) = script.and_then(|(shell, text)| signal_problem(shell, text))
             else {
                 continue;
+            };
+            // `command_lines` shows a value so.
+            let help = match help.contains('…') {
+                true => format!("{help}, with your values in place of `…`"),
+                false => help,
             };
             let title = format!(
                 "the stop signal does not reach the program of `{}`",
@@ -70,12 +79,42 @@ fn shell_script(words: &[String]) -> Option<(&str, &str)> {
 fn signal_problem(shell: &str, text: &str) -> Option<(&'static str, String)> {
     const SHELL_EXITS_REASON: &str =
         "the shell exits at SIGTERM, and the program is killed at once";
+    const PIPELINE_REASON: &str = "no program of a pipeline gets SIGTERM, so it is killed at once";
+    /// Signals the shell's process group, and then waits for it.
+    const FORWARD: &str = r#"trap 'trap "" TERM; kill 0; wait' TERM"#;
     // A here-document may have any quotes and operators.
     if text.contains("<<") && (text.contains("exec ") || text.contains("trap ")) {
         return None;
     }
     let commands = parse_commands(text);
     let last = commands.last()?;
+    let is_early = |one: &&Command<'_>| one.replaces_shell() && one.operator_after == "&&";
+    if let Some(early) = commands.iter().find(is_early) {
+        let rest = text[early.start + "exec".len()..].trim_start();
+        let fixed = format!("{}{rest}", &text[..early.start]);
+        let help = match signal_problem(shell, &fixed) {
+            Some((_, help)) => help,
+            None => format!("leave that `exec` out: `{fixed:?}`"),
+        };
+        return Some((
+            "`exec` replaces the shell, so what follows its `&&` never runs",
+            help,
+        ));
+    }
+    let runs_in_background =
+        |one: &Command<'_>| one.operator_after == "&" && !one.text.starts_with("sleep ");
+    if commands.iter().any(runs_in_background)
+        && !commands.iter().any(Command::replaces_shell)
+        && !text.contains("kill")
+    {
+        return Some((
+            "no program in the background gets SIGTERM, so it is killed at once",
+            format!(
+                "pass the signal on: begin the script with `{:?}` in place of any other trap for TERM, and end it with `wait`",
+                format!("{FORWARD}; ")
+            ),
+        ));
+    }
     // These two replace themselves with their only command, unless it has a redirection.
     let is_replaced =
         matches!(shell, "bash" | "zsh") && commands.len() == 1 && !last.text.contains(['<', '>']);
@@ -98,11 +137,19 @@ fn signal_problem(shell: &str, text: &str) -> Option<(&'static str, String)> {
         .strip_prefix("exec ")
         .unwrap_or(first_of_pipe.text);
     let fixed = format!("{}exec {program}", &text[..first_of_pipe.start]);
+    let mut readers = commands
+        .iter()
+        .filter(|one| one.start > first_of_pipe.start);
     Some(match last.operator_before {
-        "|" => (
-            "no program of a pipeline gets SIGTERM, so it is killed at once",
+        "|" if readers.all(|one| one.text.starts_with("tee ")) => (
+            PIPELINE_REASON,
             format!("leave the pipe out, because the output is collected as the log: `{fixed:?}`"),
         ),
+        "|" => {
+            let script = &text[..last.start + last.text.len()];
+            let fixed = format!("{FORWARD}; {script} & wait");
+            (PIPELINE_REASON, format!("pass the signal on: `{fixed:?}`"))
+        }
         _ => (
             SHELL_EXITS_REASON,
             format!("let the program replace the shell: `{fixed:?}`"),
@@ -123,14 +170,21 @@ struct Command<'t> {
 }
 
 impl Command<'_> {
-    /// Whether it replaces the shell, handles signals, or runs text that may do either.
-    fn receives_signal(&self) -> bool {
+    fn replaces_shell(&self) -> bool {
         let mut words = self.text.split_whitespace();
         let is_in_subshell =
             self.operator_before == "|" || matches!(self.operator_after, "|" | "&");
+        // `exec 2>&1` only redirects.
+        words.next() == Some("exec")
+            && !is_in_subshell
+            && words.any(|word| !word.contains(['<', '>']))
+    }
+
+    /// Whether it replaces the shell, handles signals, or runs text that may do either.
+    fn receives_signal(&self) -> bool {
+        let mut words = self.text.split_whitespace();
         match words.next() {
-            // `exec 2>&1` only redirects.
-            Some("exec") => !is_in_subshell && words.any(|word| !word.contains(['<', '>'])),
+            Some("exec") => self.replaces_shell(),
             Some("trap") => words.any(|word| ["TERM", "SIGTERM", "15"].contains(&word)),
             Some("." | "source" | "eval") => self.operator_after.is_empty(),
             Some(_) | None => false,
