@@ -419,15 +419,15 @@ fn no_alert_has_a_doubled_word_in_its_name() {
 fn backends_that_differ_only_in_a_doubled_word_keep_it() {
     let mut cluster = on_nodes("doubled");
     let mut haproxy = HaProxy::new("haproxy").on(NODES);
-    for (name, port) in [("web", 9080_u16), ("web-api", 9180)] {
+    for (name, endpoint, port) in [("web-api", "v1", 7100_u16), ("web", "web-api-v1", 7200)] {
         let service = Service::new(name, images::GATEWAY).on(NODES);
-        let service = cluster.add(service.port("api", port));
-        haproxy = haproxy.balances(&service, "api", port + 10);
+        let service = cluster.add(service.port(endpoint, port));
+        haproxy = haproxy.balances(&service, endpoint, port + 10);
     }
     cluster.add(haproxy);
     let checked = check(&cluster).unwrap_or_else(|report| panic!("{report:#?}"));
     let declared = format!("{:?}", checked.declarations);
-    for name in ["BackendDownWebApi\"", "BackendDownWebApiApi\""] {
+    for name in ["BackendDownWebApiV1", "BackendDownWebWebApiV1"] {
         assert!(declared.contains(name), "{name}");
     }
 }
