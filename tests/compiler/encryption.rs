@@ -25,10 +25,11 @@ fn minimal(state: Encryption) -> &'static Compiled {
     &STATES.iter().find(|(own, _)| *own == state).unwrap().1
 }
 
-/// The lines of a file of the first host that have a text.
+/// The lines of a file of the first host that have a text, except comments.
 fn matching_lines<'c>(compiled: &'c Compiled, path: &str, text: &str) -> Vec<&'c str> {
     let file = read(compiled, &format!("minimal/hosts/node-1/{path}"));
     let lines = file.lines().map(str::trim);
+    let lines = lines.filter(|line| !line.starts_with('#'));
     lines.filter(|line| line.contains(text)).collect()
 }
 
