@@ -187,7 +187,7 @@ pub(super) fn configuration(
             .with(commented("pg_hba", "Derived from the description: which role connects from which address. The first matching line applies."), seq(hba_lines(servers, lowering))),
         )
         .with(
-            commented("watchdog", "The container has no watchdog device, which would reset the whole host with everything else on it."),
+            commented("watchdog", "The container has no watchdog device, which would reset the whole machine with everything else on it."),
             map([("mode", "off")]),
         )
         .with_some("tags", tags)
