@@ -113,7 +113,9 @@ fn the_tests_of_the_rules_stand_once_for_each_target_and_on_no_host() {
     assert_eq!(
         Vec::from_iter(paths.filter(|path| path.ends_with(".tests.yml"))),
         [
+            "test/hosts/promtool.overview.tests.yml",
             "test/hosts/promtool.prometheus.tests.yml",
+            "test/local/promtool.overview.tests.yml",
             "test/local/promtool.prometheus.tests.yml"
         ]
     );

@@ -272,10 +272,7 @@ fn times_and_memory_reach_the_file() {
 
 #[test]
 fn settings_that_are_derived_or_unusual_have_a_comment() {
-    let cluster = database(|pg| {
-        pg.disk("100GiB")
-            .parameter("log_parameter_max_length", "-1")
-    });
+    let cluster = database(|pg| pg.disk("20GiB").parameter("log_parameter_max_length", "-1"));
     let text = file(&cluster, "hosts/node-1/config/pg-1/patroni/patroni.yml");
     let lines = Vec::from_iter(text.lines().map(str::trim));
     let comment = |key: &str| {
