@@ -210,7 +210,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-1
-      lurus.config: "a3bc4d3d5850754b"
+      lurus.config: "1f0bba3a1d6c0ba4"
   nginx-2:
     image: "nginx:1.30.9-alpine"
     user: "101:101"
@@ -270,7 +270,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-2
-      lurus.config: "a3bc4d3d5850754b"
+      lurus.config: "1f0bba3a1d6c0ba4"
   nginx-3:
     image: "nginx:1.30.9-alpine"
     user: "101:101"
@@ -330,7 +330,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: node-3
-      lurus.config: "a3bc4d3d5850754b"
+      lurus.config: "1f0bba3a1d6c0ba4"
   nginx-exporter-1:
     image: "nginx/nginx-prometheus-exporter:1.5.3"
     command:

@@ -57,7 +57,7 @@ services:
       lurus.host: node-1
       lurus.encryption: "off"
       lurus.client-auth: token
-      lurus.config: "bfc5d381d5846875"
+      lurus.config: "049ecaa571fbbbbd"
   alertmanager-2:
     image: "prom/alertmanager:v0.35.1"
     entrypoint:
@@ -114,7 +114,7 @@ services:
       lurus.host: node-2
       lurus.encryption: "off"
       lurus.client-auth: token
-      lurus.config: "bfc5d381d5846875"
+      lurus.config: "049ecaa571fbbbbd"
   alertmanager-3:
     image: "prom/alertmanager:v0.35.1"
     entrypoint:
@@ -171,7 +171,7 @@ services:
       lurus.host: node-3
       lurus.encryption: "off"
       lurus.client-auth: token
-      lurus.config: "bfc5d381d5846875"
+      lurus.config: "049ecaa571fbbbbd"
   clickhouse-1:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -342,7 +342,7 @@ services:
     labels:
       lurus.component: federation
       lurus.host: node-3
-      lurus.config: "a19fb11a2cb3cd34"
+      lurus.config: "bcde1f40dc74e693"
   grafana-1:
     image: "grafana/grafana:12.4.15"
     user: "472:0"
@@ -635,7 +635,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-1
-      lurus.config: "a1116afebcb156b7"
+      lurus.config: "2011f891788d4caf"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     entrypoint:
@@ -704,7 +704,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-2
-      lurus.config: "a87c43eade5c4ff4"
+      lurus.config: "2940d645df25430c"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

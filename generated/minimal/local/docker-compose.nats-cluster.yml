@@ -66,7 +66,7 @@ services:
       lurus.host: node-1
       lurus.encryption: required
       lurus.behind: "nats-proxy-1 nats-proxy-2 nats-proxy-3"
-      lurus.config: "0b1e475d8aeb9c6b"
+      lurus.config: "9b021475bad83a05"
   nats-2:
     image: "nats:2.15.4-alpine"
     user: "1000:1000"
@@ -132,7 +132,7 @@ services:
       lurus.host: node-2
       lurus.encryption: required
       lurus.behind: "nats-proxy-1 nats-proxy-2 nats-proxy-3"
-      lurus.config: "2e1028813ac7851a"
+      lurus.config: "db4aebcafd0b5096"
   nats-3:
     image: "nats:2.15.4-alpine"
     user: "1000:1000"
@@ -198,7 +198,7 @@ services:
       lurus.host: node-3
       lurus.encryption: required
       lurus.behind: "nats-proxy-1 nats-proxy-2 nats-proxy-3"
-      lurus.config: "313a6690ba876437"
+      lurus.config: "6fdd8587313da338"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -348,7 +348,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: node-1
-      lurus.config: "74176319d23c2f7d"
+      lurus.config: "e4dbe370e5a422e6"
   nats-proxy-2:
     image: "haproxy:3.2.31-alpine"
     command:
@@ -402,7 +402,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: node-2
-      lurus.config: "74176319d23c2f7d"
+      lurus.config: "e4dbe370e5a422e6"
   nats-proxy-3:
     image: "haproxy:3.2.31-alpine"
     command:
@@ -456,7 +456,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: node-3
-      lurus.config: "74176319d23c2f7d"
+      lurus.config: "e4dbe370e5a422e6"
   nats-streams:
     image: "nats:2.15.4-alpine"
     user: "1000:1000"

@@ -285,7 +285,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-1
-      lurus.config: "b68a53a5037ebcce"
+      lurus.config: "32274ee5e0bbabd0"
   haproxy-2:
     image: "haproxy:3.2.31-alpine"
     command:
@@ -348,7 +348,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-2
-      lurus.config: "b68a53a5037ebcce"
+      lurus.config: "32274ee5e0bbabd0"
   haproxy-3:
     image: "haproxy:3.2.31-alpine"
     command:
@@ -411,7 +411,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: node-3
-      lurus.config: "b68a53a5037ebcce"
+      lurus.config: "32274ee5e0bbabd0"
   pg-1:
     image: "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1"
     build:
@@ -500,7 +500,7 @@ services:
       lurus.host: node-1
       lurus.encryption: required
       lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
-      lurus.config: "4ac8b45bac11a6de"
+      lurus.config: "fae55c24cc7b5751"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1"
     pull_policy: never
@@ -587,7 +587,7 @@ services:
       lurus.host: node-2
       lurus.encryption: required
       lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
-      lurus.config: "0a2e48276931d233"
+      lurus.config: "3ae650b72bc5ba74"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1"
     pull_policy: never
@@ -674,7 +674,7 @@ services:
       lurus.host: node-3
       lurus.encryption: required
       lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
-      lurus.config: "174c06f10ed19bea"
+      lurus.config: "b5e0a7731f608212"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -890,7 +890,7 @@ services:
       lurus.component: pgbouncer
       lurus.host: node-1
       lurus.encryption: required
-      lurus.config: "d6b411a73ef3c639"
+      lurus.config: "348b56f5523b7411"
   pgbouncer-2:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -950,7 +950,7 @@ services:
       lurus.component: pgbouncer
       lurus.host: node-2
       lurus.encryption: required
-      lurus.config: "a358f0581a14f424"
+      lurus.config: "ccc99b77ca8200af"
   pgbouncer-3:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -1010,7 +1010,7 @@ services:
       lurus.component: pgbouncer
       lurus.host: node-3
       lurus.encryption: required
-      lurus.config: "6c553033d4ca14c6"
+      lurus.config: "54e63c85bbc7ea85"
   pgbouncer-exporter-1:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:

@@ -59,7 +59,7 @@ services:
       lurus.component: redis
       lurus.host: node-1
       lurus.encryption: required
-      lurus.config: "eb2d893a7f19b3ce"
+      lurus.config: "0b3bf3600d35cc0e"
   redis-2:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -118,7 +118,7 @@ services:
       lurus.component: redis
       lurus.host: node-2
       lurus.encryption: required
-      lurus.config: "c68c02267e98f4b3"
+      lurus.config: "0d7433cd71207d3c"
   redis-3:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -177,7 +177,7 @@ services:
       lurus.component: redis
       lurus.host: node-3
       lurus.encryption: required
-      lurus.config: "a0292af7c5f5bb38"
+      lurus.config: "27f09e284a7c0a69"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -236,7 +236,7 @@ services:
       lurus.component: redis
       lurus.host: node-3
       lurus.encryption: required
-      lurus.config: "f9fccca9856ca7ab"
+      lurus.config: "8bef96f7ca790b5c"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -295,7 +295,7 @@ services:
       lurus.component: redis
       lurus.host: node-1
       lurus.encryption: required
-      lurus.config: "d39d19d25514d1a3"
+      lurus.config: "fba012f1ab2b4fbb"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -354,7 +354,7 @@ services:
       lurus.component: redis
       lurus.host: node-2
       lurus.encryption: required
-      lurus.config: "40c4d9f7a7554af2"
+      lurus.config: "4d93f8511d9611b1"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

@@ -210,7 +210,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-1
-      lurus.config: "261226121bc27c81"
+      lurus.config: "e3cf84529b2563e2"
   nginx-2:
     image: "nginx:1.30.9-alpine"
     user: "101:101"
@@ -270,7 +270,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-2
-      lurus.config: "261226121bc27c81"
+      lurus.config: "e3cf84529b2563e2"
   nginx-3:
     image: "nginx:1.30.9-alpine"
     user: "101:101"
@@ -330,7 +330,7 @@ services:
     labels:
       lurus.component: nginx
       lurus.host: app-3
-      lurus.config: "261226121bc27c81"
+      lurus.config: "e3cf84529b2563e2"
   nginx-exporter-1:
     image: "nginx/nginx-prometheus-exporter:1.5.3"
     command:

@@ -57,7 +57,7 @@ services:
       lurus.host: mon-1
       lurus.encryption: "off"
       lurus.client-auth: token
-      lurus.config: "a0961b34f1ab4dfb"
+      lurus.config: "e8d770bdf2f628dc"
   alertmanager-2:
     image: "prom/alertmanager:v0.35.1"
     entrypoint:
@@ -114,7 +114,7 @@ services:
       lurus.host: mon-2
       lurus.encryption: "off"
       lurus.client-auth: token
-      lurus.config: "a0961b34f1ab4dfb"
+      lurus.config: "e8d770bdf2f628dc"
   clickhouse-1:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     user: "101:101"
@@ -285,7 +285,7 @@ services:
     labels:
       lurus.component: federation
       lurus.host: mon-2
-      lurus.config: "25d0fbec0e8a66f2"
+      lurus.config: "baf5f08361e51ba8"
   grafana-1:
     image: "grafana/grafana:12.4.15"
     user: "472:0"
@@ -1320,7 +1320,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-1
-      lurus.config: "834d18c3747d123d"
+      lurus.config: "c55169e9c8be91d6"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     entrypoint:
@@ -1389,7 +1389,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-2
-      lurus.config: "2755a6f559557152"
+      lurus.config: "38f6f8d34a5e15a4"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

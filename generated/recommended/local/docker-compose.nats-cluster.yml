@@ -66,7 +66,7 @@ services:
       lurus.host: nats-1
       lurus.encryption: required
       lurus.behind: "nats-proxy-1 nats-proxy-2 nats-proxy-3"
-      lurus.config: "fd302f400d7de43f"
+      lurus.config: "c8d056b99b10304e"
   nats-2:
     image: "nats:2.15.4-alpine"
     user: "1000:1000"
@@ -132,7 +132,7 @@ services:
       lurus.host: nats-2
       lurus.encryption: required
       lurus.behind: "nats-proxy-1 nats-proxy-2 nats-proxy-3"
-      lurus.config: "8d9ee6a37d4d8463"
+      lurus.config: "1026150ba9254d2c"
   nats-3:
     image: "nats:2.15.4-alpine"
     user: "1000:1000"
@@ -198,7 +198,7 @@ services:
       lurus.host: nats-3
       lurus.encryption: required
       lurus.behind: "nats-proxy-1 nats-proxy-2 nats-proxy-3"
-      lurus.config: "1ed20fc5267c9d25"
+      lurus.config: "16ebac4338764b46"
   nats-exporter-1:
     image: "natsio/prometheus-nats-exporter:0.20.3"
     user: "1000:1000"
@@ -348,7 +348,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-1
-      lurus.config: "6aa02bae2e49caa7"
+      lurus.config: "04f08dac6137a7c2"
   nats-proxy-2:
     image: "haproxy:3.2.31-alpine"
     command:
@@ -402,7 +402,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-2
-      lurus.config: "6aa02bae2e49caa7"
+      lurus.config: "04f08dac6137a7c2"
   nats-proxy-3:
     image: "haproxy:3.2.31-alpine"
     command:
@@ -456,7 +456,7 @@ services:
     labels:
       lurus.component: nats-proxy
       lurus.host: app-3
-      lurus.config: "6aa02bae2e49caa7"
+      lurus.config: "04f08dac6137a7c2"
   nats-streams:
     image: "nats:2.15.4-alpine"
     user: "1000:1000"

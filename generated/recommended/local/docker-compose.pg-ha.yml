@@ -285,7 +285,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-1
-      lurus.config: "6d2e285cbd4c82ac"
+      lurus.config: "1a52371f527df8c0"
   haproxy-2:
     image: "haproxy:3.2.31-alpine"
     command:
@@ -348,7 +348,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-2
-      lurus.config: "6d2e285cbd4c82ac"
+      lurus.config: "1a52371f527df8c0"
   haproxy-3:
     image: "haproxy:3.2.31-alpine"
     command:
@@ -411,7 +411,7 @@ services:
     labels:
       lurus.component: haproxy
       lurus.host: app-3
-      lurus.config: "6d2e285cbd4c82ac"
+      lurus.config: "1a52371f527df8c0"
   pg-1:
     image: "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1"
     build:
@@ -500,7 +500,7 @@ services:
       lurus.host: pg-1
       lurus.encryption: required
       lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
-      lurus.config: "895c62480d383413"
+      lurus.config: "bc4eb174c8b41dde"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1"
     pull_policy: never
@@ -587,7 +587,7 @@ services:
       lurus.host: pg-2
       lurus.encryption: required
       lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
-      lurus.config: "c5c2e3fc60a0c8c4"
+      lurus.config: "3d1485f15087006d"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1"
     pull_policy: never
@@ -674,7 +674,7 @@ services:
       lurus.host: pg-3
       lurus.encryption: required
       lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
-      lurus.config: "f8e368dc7848ec8e"
+      lurus.config: "39cf6dfda1b8dfae"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:
@@ -890,7 +890,7 @@ services:
       lurus.component: pgbouncer
       lurus.host: app-1
       lurus.encryption: required
-      lurus.config: "0d0ead25d395fd33"
+      lurus.config: "56e983b41cce81dd"
   pgbouncer-2:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -950,7 +950,7 @@ services:
       lurus.component: pgbouncer
       lurus.host: app-2
       lurus.encryption: required
-      lurus.config: "c0f2d16d69214ebe"
+      lurus.config: "1ad8be9d9431711e"
   pgbouncer-3:
     image: "edoburu/pgbouncer:v1.26.1-p0"
     command:
@@ -1010,7 +1010,7 @@ services:
       lurus.component: pgbouncer
       lurus.host: app-3
       lurus.encryption: required
-      lurus.config: "fbbb06b5bd519671"
+      lurus.config: "6d7c7c6ca204d413"
   pgbouncer-exporter-1:
     image: "prometheuscommunity/pgbouncer-exporter:v0.10.2"
     command:

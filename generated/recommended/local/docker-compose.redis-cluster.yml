@@ -59,7 +59,7 @@ services:
       lurus.component: redis
       lurus.host: redis-1
       lurus.encryption: required
-      lurus.config: "a434a2920be169f3"
+      lurus.config: "6b2e0c0f8dc25489"
   redis-2:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -118,7 +118,7 @@ services:
       lurus.component: redis
       lurus.host: redis-2
       lurus.encryption: required
-      lurus.config: "bd0857a57e03588c"
+      lurus.config: "e806bfdfd41b39f3"
   redis-3:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -177,7 +177,7 @@ services:
       lurus.component: redis
       lurus.host: redis-3
       lurus.encryption: required
-      lurus.config: "81bf3801ccfe3446"
+      lurus.config: "b8f338df4db9b82a"
   redis-4:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -236,7 +236,7 @@ services:
       lurus.component: redis
       lurus.host: redis-6
       lurus.encryption: required
-      lurus.config: "f6f598ab23300a0b"
+      lurus.config: "77cbf6098d9410aa"
   redis-5:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -295,7 +295,7 @@ services:
       lurus.component: redis
       lurus.host: redis-4
       lurus.encryption: required
-      lurus.config: "9939dae9b6b332a2"
+      lurus.config: "d50165319e421cda"
   redis-6:
     image: "redis:7.2.17-alpine"
     user: "999:999"
@@ -354,7 +354,7 @@ services:
       lurus.component: redis
       lurus.host: redis-5
       lurus.encryption: required
-      lurus.config: "8302e7e4e32c21f2"
+      lurus.config: "761047a409153804"
   redis-exporter-1:
     image: "oliver006/redis_exporter:v1.97.0-alpine"
     command:

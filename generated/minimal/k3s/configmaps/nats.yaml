@@ -112,7 +112,9 @@ data:
 
     max_connections: 10000
     max_payload: 1048576
+    # A client that reads nothing for this long is disconnected as a slow consumer.
     write_deadline: "10s"
+    # A stopping server closes its clients' connections over this time, so that they do not all reconnect at once.
     lame_duck_duration: "30s"
     lame_duck_grace_period: "10s"
 
@@ -121,7 +123,9 @@ data:
       store_dir: "/var/tmp"
       max_memory_store: 268435456
       max_file_store: 10737418240
+      # By default each write is flushed before it is acknowledged, unless the data may be lost.
       sync_interval: "always"
+      # No two replicas of a stream share a host.
       unique_tag: "host:"
     }
 
@@ -550,7 +554,9 @@ data:
 
     max_connections: 10000
     max_payload: 1048576
+    # A client that reads nothing for this long is disconnected as a slow consumer.
     write_deadline: "10s"
+    # A stopping server closes its clients' connections over this time, so that they do not all reconnect at once.
     lame_duck_duration: "30s"
     lame_duck_grace_period: "10s"
 
@@ -559,7 +565,9 @@ data:
       store_dir: "/var/tmp"
       max_memory_store: 268435456
       max_file_store: 10737418240
+      # By default each write is flushed before it is acknowledged, unless the data may be lost.
       sync_interval: "always"
+      # No two replicas of a stream share a host.
       unique_tag: "host:"
     }
 
@@ -988,7 +996,9 @@ data:
 
     max_connections: 10000
     max_payload: 1048576
+    # A client that reads nothing for this long is disconnected as a slow consumer.
     write_deadline: "10s"
+    # A stopping server closes its clients' connections over this time, so that they do not all reconnect at once.
     lame_duck_duration: "30s"
     lame_duck_grace_period: "10s"
 
@@ -997,7 +1007,9 @@ data:
       store_dir: "/var/tmp"
       max_memory_store: 268435456
       max_file_store: 10737418240
+      # By default each write is flushed before it is acknowledged, unless the data may be lost.
       sync_interval: "always"
+      # No two replicas of a stream share a host.
       unique_tag: "host:"
     }
 

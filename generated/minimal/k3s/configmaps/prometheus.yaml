@@ -45,9 +45,11 @@ data:
       - /etc/prometheus-rules/sync.ready.yml
       - /etc/prometheus-rules/sync.yml
     alerting:
+      # Every server sends each alert. Without the server's name, Alertmanager treats them as one.
       alert_relabel_configs:
         - regex: replica
           action: labeldrop
+      # Each gets every alert, without a load balancer. They agree on which of them notifies.
       alertmanagers:
         - static_configs:
             - targets:
@@ -56,6 +58,7 @@ data:
                 - "alertmanager-3.alertmanager.lurus-minimal.svc.cluster.local:9093"
           basic_auth:
             username_file: /tmp/alertmanager-login
+    # Derived from the description. The label `instance` names the member, also where an exporter answers for it.
     scrape_configs:
       - job_name: alertmanager
         basic_auth:
@@ -354,9 +357,11 @@ data:
       - /etc/prometheus-rules/sync.ready.yml
       - /etc/prometheus-rules/sync.yml
     alerting:
+      # Every server sends each alert. Without the server's name, Alertmanager treats them as one.
       alert_relabel_configs:
         - regex: replica
           action: labeldrop
+      # Each gets every alert, without a load balancer. They agree on which of them notifies.
       alertmanagers:
         - static_configs:
             - targets:
@@ -365,6 +370,7 @@ data:
                 - "alertmanager-3.alertmanager.lurus-minimal.svc.cluster.local:9093"
           basic_auth:
             username_file: /tmp/alertmanager-login
+    # Derived from the description. The label `instance` names the member, also where an exporter answers for it.
     scrape_configs:
       - job_name: alertmanager
         basic_auth:

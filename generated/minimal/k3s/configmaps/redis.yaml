@@ -18,6 +18,7 @@ data:
     tls-cert-file /etc/cluster-tls/tls.crt
     tls-key-file /etc/cluster-tls/tls.key
     tls-ca-cert-file /etc/cluster-tls/ca.crt
+    # Clients log in with a password, and have no certificate.
     tls-auth-clients no
     tls-cluster yes
     tls-replication yes
@@ -40,24 +41,33 @@ data:
     cluster-announce-port 0
     cluster-announce-tls-port 7501
     cluster-announce-bus-port 17001
+    # Milliseconds for which a master may be silent before it counts as failed.
     cluster-node-timeout 5000
+    # The other shards keep serving while one is down.
     cluster-require-full-coverage no
+    # A replica stays in its shard, where the description has placed it.
     cluster-allow-replica-migration no
+    # A replica that lost its master for about this many node timeouts is too stale to take over.
     cluster-replica-validity-factor 10
 
+    # Only the data. The container's limit also has to hold buffers, and the pages that a rewrite of the append-only file copies.
     maxmemory 805306368
     maxmemory-policy noeviction
 
     appendonly yes
+    # By default each write is flushed before it is acknowledged, unless the data may be lost.
     appendfsync always
     aof-use-rdb-preamble yes
+    # No snapshots: the append-only file has the data, and each snapshot would fork.
     save ""
 
+    # A master with fewer replicas refuses writes, which a failover would lose.
     min-replicas-to-write 0
     repl-diskless-sync yes
+    # A full resynchronization starts at once, without waiting for further replicas.
     repl-diskless-sync-delay 0
     repl-backlog-size 16777216
-    # Buffers writes during a full resynchronization, with no time limit.
+    # Buffers writes during a full resynchronization, with no time limit: 1/8 of the data and at least 256MiB, as far as the memory limit allows.
     client-output-buffer-limit replica 234881024 0 0
   redis-1.redis.settle.sh: |
     #!/bin/sh
@@ -106,6 +116,7 @@ data:
     tls-cert-file /etc/cluster-tls/tls.crt
     tls-key-file /etc/cluster-tls/tls.key
     tls-ca-cert-file /etc/cluster-tls/ca.crt
+    # Clients log in with a password, and have no certificate.
     tls-auth-clients no
     tls-cluster yes
     tls-replication yes
@@ -128,24 +139,33 @@ data:
     cluster-announce-port 0
     cluster-announce-tls-port 7501
     cluster-announce-bus-port 17001
+    # Milliseconds for which a master may be silent before it counts as failed.
     cluster-node-timeout 5000
+    # The other shards keep serving while one is down.
     cluster-require-full-coverage no
+    # A replica stays in its shard, where the description has placed it.
     cluster-allow-replica-migration no
+    # A replica that lost its master for about this many node timeouts is too stale to take over.
     cluster-replica-validity-factor 10
 
+    # Only the data. The container's limit also has to hold buffers, and the pages that a rewrite of the append-only file copies.
     maxmemory 805306368
     maxmemory-policy noeviction
 
     appendonly yes
+    # By default each write is flushed before it is acknowledged, unless the data may be lost.
     appendfsync always
     aof-use-rdb-preamble yes
+    # No snapshots: the append-only file has the data, and each snapshot would fork.
     save ""
 
+    # A master with fewer replicas refuses writes, which a failover would lose.
     min-replicas-to-write 0
     repl-diskless-sync yes
+    # A full resynchronization starts at once, without waiting for further replicas.
     repl-diskless-sync-delay 0
     repl-backlog-size 16777216
-    # Buffers writes during a full resynchronization, with no time limit.
+    # Buffers writes during a full resynchronization, with no time limit: 1/8 of the data and at least 256MiB, as far as the memory limit allows.
     client-output-buffer-limit replica 234881024 0 0
   redis-2.redis.settle.sh: |
     #!/bin/sh
@@ -194,6 +214,7 @@ data:
     tls-cert-file /etc/cluster-tls/tls.crt
     tls-key-file /etc/cluster-tls/tls.key
     tls-ca-cert-file /etc/cluster-tls/ca.crt
+    # Clients log in with a password, and have no certificate.
     tls-auth-clients no
     tls-cluster yes
     tls-replication yes
@@ -216,24 +237,33 @@ data:
     cluster-announce-port 0
     cluster-announce-tls-port 7501
     cluster-announce-bus-port 17001
+    # Milliseconds for which a master may be silent before it counts as failed.
     cluster-node-timeout 5000
+    # The other shards keep serving while one is down.
     cluster-require-full-coverage no
+    # A replica stays in its shard, where the description has placed it.
     cluster-allow-replica-migration no
+    # A replica that lost its master for about this many node timeouts is too stale to take over.
     cluster-replica-validity-factor 10
 
+    # Only the data. The container's limit also has to hold buffers, and the pages that a rewrite of the append-only file copies.
     maxmemory 805306368
     maxmemory-policy noeviction
 
     appendonly yes
+    # By default each write is flushed before it is acknowledged, unless the data may be lost.
     appendfsync always
     aof-use-rdb-preamble yes
+    # No snapshots: the append-only file has the data, and each snapshot would fork.
     save ""
 
+    # A master with fewer replicas refuses writes, which a failover would lose.
     min-replicas-to-write 0
     repl-diskless-sync yes
+    # A full resynchronization starts at once, without waiting for further replicas.
     repl-diskless-sync-delay 0
     repl-backlog-size 16777216
-    # Buffers writes during a full resynchronization, with no time limit.
+    # Buffers writes during a full resynchronization, with no time limit: 1/8 of the data and at least 256MiB, as far as the memory limit allows.
     client-output-buffer-limit replica 234881024 0 0
   redis-3.redis.settle.sh: |
     #!/bin/sh
@@ -282,6 +312,7 @@ data:
     tls-cert-file /etc/cluster-tls/tls.crt
     tls-key-file /etc/cluster-tls/tls.key
     tls-ca-cert-file /etc/cluster-tls/ca.crt
+    # Clients log in with a password, and have no certificate.
     tls-auth-clients no
     tls-cluster yes
     tls-replication yes
@@ -304,24 +335,33 @@ data:
     cluster-announce-port 0
     cluster-announce-tls-port 7501
     cluster-announce-bus-port 17001
+    # Milliseconds for which a master may be silent before it counts as failed.
     cluster-node-timeout 5000
+    # The other shards keep serving while one is down.
     cluster-require-full-coverage no
+    # A replica stays in its shard, where the description has placed it.
     cluster-allow-replica-migration no
+    # A replica that lost its master for about this many node timeouts is too stale to take over.
     cluster-replica-validity-factor 10
 
+    # Only the data. The container's limit also has to hold buffers, and the pages that a rewrite of the append-only file copies.
     maxmemory 805306368
     maxmemory-policy noeviction
 
     appendonly yes
+    # By default each write is flushed before it is acknowledged, unless the data may be lost.
     appendfsync always
     aof-use-rdb-preamble yes
+    # No snapshots: the append-only file has the data, and each snapshot would fork.
     save ""
 
+    # A master with fewer replicas refuses writes, which a failover would lose.
     min-replicas-to-write 0
     repl-diskless-sync yes
+    # A full resynchronization starts at once, without waiting for further replicas.
     repl-diskless-sync-delay 0
     repl-backlog-size 16777216
-    # Buffers writes during a full resynchronization, with no time limit.
+    # Buffers writes during a full resynchronization, with no time limit: 1/8 of the data and at least 256MiB, as far as the memory limit allows.
     client-output-buffer-limit replica 234881024 0 0
   redis-4.redis.settle.sh: |
     #!/bin/sh
@@ -370,6 +410,7 @@ data:
     tls-cert-file /etc/cluster-tls/tls.crt
     tls-key-file /etc/cluster-tls/tls.key
     tls-ca-cert-file /etc/cluster-tls/ca.crt
+    # Clients log in with a password, and have no certificate.
     tls-auth-clients no
     tls-cluster yes
     tls-replication yes
@@ -392,24 +433,33 @@ data:
     cluster-announce-port 0
     cluster-announce-tls-port 7501
     cluster-announce-bus-port 17001
+    # Milliseconds for which a master may be silent before it counts as failed.
     cluster-node-timeout 5000
+    # The other shards keep serving while one is down.
     cluster-require-full-coverage no
+    # A replica stays in its shard, where the description has placed it.
     cluster-allow-replica-migration no
+    # A replica that lost its master for about this many node timeouts is too stale to take over.
     cluster-replica-validity-factor 10
 
+    # Only the data. The container's limit also has to hold buffers, and the pages that a rewrite of the append-only file copies.
     maxmemory 805306368
     maxmemory-policy noeviction
 
     appendonly yes
+    # By default each write is flushed before it is acknowledged, unless the data may be lost.
     appendfsync always
     aof-use-rdb-preamble yes
+    # No snapshots: the append-only file has the data, and each snapshot would fork.
     save ""
 
+    # A master with fewer replicas refuses writes, which a failover would lose.
     min-replicas-to-write 0
     repl-diskless-sync yes
+    # A full resynchronization starts at once, without waiting for further replicas.
     repl-diskless-sync-delay 0
     repl-backlog-size 16777216
-    # Buffers writes during a full resynchronization, with no time limit.
+    # Buffers writes during a full resynchronization, with no time limit: 1/8 of the data and at least 256MiB, as far as the memory limit allows.
     client-output-buffer-limit replica 234881024 0 0
   redis-5.redis.settle.sh: |
     #!/bin/sh
@@ -458,6 +508,7 @@ data:
     tls-cert-file /etc/cluster-tls/tls.crt
     tls-key-file /etc/cluster-tls/tls.key
     tls-ca-cert-file /etc/cluster-tls/ca.crt
+    # Clients log in with a password, and have no certificate.
     tls-auth-clients no
     tls-cluster yes
     tls-replication yes
@@ -480,24 +531,33 @@ data:
     cluster-announce-port 0
     cluster-announce-tls-port 7501
     cluster-announce-bus-port 17001
+    # Milliseconds for which a master may be silent before it counts as failed.
     cluster-node-timeout 5000
+    # The other shards keep serving while one is down.
     cluster-require-full-coverage no
+    # A replica stays in its shard, where the description has placed it.
     cluster-allow-replica-migration no
+    # A replica that lost its master for about this many node timeouts is too stale to take over.
     cluster-replica-validity-factor 10
 
+    # Only the data. The container's limit also has to hold buffers, and the pages that a rewrite of the append-only file copies.
     maxmemory 805306368
     maxmemory-policy noeviction
 
     appendonly yes
+    # By default each write is flushed before it is acknowledged, unless the data may be lost.
     appendfsync always
     aof-use-rdb-preamble yes
+    # No snapshots: the append-only file has the data, and each snapshot would fork.
     save ""
 
+    # A master with fewer replicas refuses writes, which a failover would lose.
     min-replicas-to-write 0
     repl-diskless-sync yes
+    # A full resynchronization starts at once, without waiting for further replicas.
     repl-diskless-sync-delay 0
     repl-backlog-size 16777216
-    # Buffers writes during a full resynchronization, with no time limit.
+    # Buffers writes during a full resynchronization, with no time limit: 1/8 of the data and at least 256MiB, as far as the memory limit allows.
     client-output-buffer-limit replica 234881024 0 0
   redis-6.redis.settle.sh: |
     #!/bin/sh

@@ -147,7 +147,7 @@ spec:
         lurus/encryption: "off"
         lurus/client-auth: token
       annotations:
-        lurus/config: "060d08b10fd68c0b"
+        lurus/config: "b2e8acdc294b0708"
     spec:
       serviceAccountName: alertmanager
       automountServiceAccountToken: false

@@ -84,7 +84,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "c657986316d0cdb5"
+        lurus/config: "a278b308de8ea599"
     spec:
       serviceAccountName: federation
       automountServiceAccountToken: false

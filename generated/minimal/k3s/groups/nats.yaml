@@ -71,7 +71,7 @@ spec:
         app.kubernetes.io/managed-by: lurus
         lurus/encryption: required
       annotations:
-        lurus/config: "6948fda0f7ab2ded"
+        lurus/config: "631d60ff40df31c0"
     spec:
       serviceAccountName: nats
       automountServiceAccountToken: false

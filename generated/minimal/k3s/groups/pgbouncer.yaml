@@ -85,7 +85,7 @@ spec:
         app.kubernetes.io/managed-by: lurus
         lurus/encryption: required
       annotations:
-        lurus/config: "32a93ca64198a18b"
+        lurus/config: "b2851ed51b1cbd61"
     spec:
       serviceAccountName: pgbouncer
       automountServiceAccountToken: false

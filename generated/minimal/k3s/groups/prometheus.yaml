@@ -64,7 +64,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "2537230c11a70f04"
+        lurus/config: "cd7856664c60377c"
     spec:
       serviceAccountName: prometheus
       automountServiceAccountToken: false

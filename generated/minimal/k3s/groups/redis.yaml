@@ -224,7 +224,7 @@ spec:
         app.kubernetes.io/managed-by: lurus
         lurus/encryption: required
       annotations:
-        lurus/config: "0c64c50456d2fd4b"
+        lurus/config: "48ed13a3a6b853a8"
     spec:
       serviceAccountName: redis
       automountServiceAccountToken: false

@@ -31,9 +31,11 @@ rule_files:
   - /etc/prometheus-rules/redis.yml
   - /etc/prometheus-rules/sync.yml
 alerting:
+  # Every server sends each alert. Without the server's name, Alertmanager treats them as one.
   alert_relabel_configs:
     - regex: replica
       action: labeldrop
+  # Each gets every alert, without a load balancer. They agree on which of them notifies.
   alertmanagers:
     - static_configs:
         - targets:
@@ -42,6 +44,7 @@ alerting:
             - "alertmanager-3:9093"
       basic_auth:
         username_file: /tmp/alertmanager-login
+# Derived from the description. The label `instance` names the member, also where an exporter answers for it.
 scrape_configs:
   - job_name: alertmanager
     basic_auth:

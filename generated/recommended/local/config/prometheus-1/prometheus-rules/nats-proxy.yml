@@ -13,7 +13,7 @@ groups:
           summary: "HAProxy {{ $labels.instance }} is down"
           description: "Applications on {{ $labels.host }} cannot reach its backends. Check its logs. It starts even without a healthy backend, so the most likely cause is an invalid configuration."
           runbook_url: "book/local/components/nats-proxy.md#instance-fails"
-      - alert: HAProxyBackendDownNatsNats
+      - alert: HAProxyBackendDownNats
         expr: "haproxy_backend_status{job=\"nats-proxy\",proxy=\"nats-nats\",state=\"UP\"} == 0"
         for: "1m"
         labels:

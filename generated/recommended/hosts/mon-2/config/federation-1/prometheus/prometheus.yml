@@ -9,9 +9,11 @@ global:
 rule_files:
   - /etc/prometheus-rules/federation.yml
 alerting:
+  # Every server sends each alert. Without the server's name, Alertmanager treats them as one.
   alert_relabel_configs:
     - regex: replica
       action: labeldrop
+  # Each gets every alert, without a load balancer. They agree on which of them notifies.
   alertmanagers:
     - static_configs:
         - targets:
@@ -19,6 +21,7 @@ alerting:
             - "10.0.2.52:9093"
       basic_auth:
         username_file: /tmp/alertmanager-login
+# Derived from the description. The label `instance` names the member, also where an exporter answers for it.
 scrape_configs:
   - job_name: federation
     honor_labels: true

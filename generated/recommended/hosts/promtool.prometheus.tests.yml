@@ -1913,14 +1913,14 @@ tests:
       - eval_time: "4m"
         alertname: HAProxyDown
         exp_alerts: []
-  - name: "nats-proxy: HAProxyBackendDownNatsNats fires"
+  - name: "nats-proxy: HAProxyBackendDownNats fires"
     interval: "1m"
     input_series:
       - series: "haproxy_backend_status{job=\"nats-proxy\",instance=\"a\",proxy=\"nats-nats\",state=\"UP\"}"
         values: "0x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: HAProxyBackendDownNatsNats
+        alertname: HAProxyBackendDownNats
         exp_alerts:
           - exp_labels:
               job: nats-proxy
@@ -1932,14 +1932,14 @@ tests:
               summary: "HAProxy a has no healthy nats backend"
               description: "Clients go to any member that still accepts connections, or are refused. Check whether nats runs, and whether  can reach it."
               runbook_url: "book/hosts/components/nats-proxy.md#no-backend"
-  - name: "nats-proxy: HAProxyBackendDownNatsNats is silent"
+  - name: "nats-proxy: HAProxyBackendDownNats is silent"
     interval: "1m"
     input_series:
       - series: "haproxy_backend_status{job=\"nats-proxy\",instance=\"a\",proxy=\"nats-nats\",state=\"UP\"}"
         values: "1x60"
     alert_rule_test:
       - eval_time: "3m"
-        alertname: HAProxyBackendDownNatsNats
+        alertname: HAProxyBackendDownNats
         exp_alerts: []
   - name: "nats-proxy: HAProxyQueueing fires"
     interval: "1m"
