@@ -210,7 +210,7 @@ fn with_connection_alerts(group: RuleGroup) -> RuleGroup {
             )
             .says(
                 "clients of {{ $labels.proxy }} are queued at HAProxy {{ $labels.instance }}",
-                "All connections that the database allows are in use. Look for long transactions before raising the limit.",
+                "All connections that the backend allows are in use. Look for clients that hold them before raising the limit.",
             )
             .fires(&[(queue, "20x60")], WRITE_PROXY_LABELS)
             .silent(&[(queue, "2x60")]),
