@@ -1763,7 +1763,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "clients of postgres_rw are queued at HAProxy a"
-              description: "All connections that the database allows are in use. Look for long transactions before raising the limit."
+              description: "All connections that the backend allows are in use. Look for clients that hold them before raising the limit."
               runbook_url: "book/hosts/components/haproxy.md#overloaded"
   - name: "haproxy: HAProxyQueueing is silent"
     interval: "1m"
@@ -1957,7 +1957,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "clients of postgres_rw are queued at HAProxy a"
-              description: "All connections that the database allows are in use. Look for long transactions before raising the limit."
+              description: "All connections that the backend allows are in use. Look for clients that hold them before raising the limit."
               runbook_url: "book/hosts/components/nats-proxy.md#overloaded"
   - name: "nats-proxy: HAProxyQueueing is silent"
     interval: "1m"

@@ -56,7 +56,7 @@ groups:
           severity: warning
         annotations:
           summary: "clients of {{ $labels.proxy }} are queued at HAProxy {{ $labels.instance }}"
-          description: "All connections that the database allows are in use. Look for long transactions before raising the limit."
+          description: "All connections that the backend allows are in use. Look for clients that hold them before raising the limit."
           runbook_url: "book/local/components/haproxy.md#overloaded"
       - alert: HAProxyConnectionLimit
         expr: "haproxy_process_current_connections{job=\"haproxy\"} / haproxy_process_max_connections{job=\"haproxy\"} > 0.8"

@@ -29,7 +29,7 @@ groups:
           severity: warning
         annotations:
           summary: "clients of {{ $labels.proxy }} are queued at HAProxy {{ $labels.instance }}"
-          description: "All connections that the database allows are in use. Look for long transactions before raising the limit."
+          description: "All connections that the backend allows are in use. Look for clients that hold them before raising the limit."
           runbook_url: "book/hosts/components/nats-proxy.md#overloaded"
       - alert: HAProxyConnectionLimit
         expr: "haproxy_process_current_connections{job=\"nats-proxy\"} / haproxy_process_max_connections{job=\"nats-proxy\"} > 0.8"
