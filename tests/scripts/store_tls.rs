@@ -55,7 +55,9 @@ fn a_server_of_nats_turns_its_routes_as_its_next_file_would() {
         assert_eq!(&text(&folder, "nats.conf"), expected);
     }
     let required = file(Encryption::Required, "nats", "nats.conf");
-    assert_eq!(required, accepted.replace("allow_non_tls: true\n", ""));
+    let plaintext =
+        "# Until the cluster requires TLS, clients may connect without it.\nallow_non_tls: true\n";
+    assert_eq!(required, accepted.replace(plaintext, ""));
 }
 
 #[test]
