@@ -403,8 +403,8 @@ pub struct ConfigFile {
     pub body: Body,
     /// The cost of changing its content.
     pub cost: Cost,
-    /// Whether only a tool reads it, to check the other files, and no member does. The Docker targets write such a file once, in
-    /// their own folder, so its name has to be unique in the cluster.
+    /// Whether only a tool reads it, to check the other files, and no member does. A target may write such a file only once, in
+    /// its own folder, so its name has to be unique in the cluster.
     pub for_tools: bool,
 }
 
