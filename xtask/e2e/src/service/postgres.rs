@@ -96,30 +96,25 @@ impl Postgres {
         let entry = &self.entry;
         let (component, role) = (&entry.component, &entry.role);
         let mut steps = Vec::new();
-        if !self.pool.is_empty() {
-            let title = format!("{component}: the DSN of an application points to the pool");
-            let leads = self.pool_dsn().map(drop);
-            let missing = || {
-                anyhow!(
-                    "no connections/*.env has a DSN for the pool: write `cluster.connection_files(&service)` for a service that uses it"
-                )
-            };
-            steps.push((title, leads.ok_or_else(missing)));
-            if let Some((pool_configs, member)) = self.dsn_for(&entry.write) {
-                let title = format!(
-                    "{component}: a migration with its own DSN keeps its session through {} and creates the table",
-                    member.service
-                );
-                let config = with_local_address(pool_configs, member.address);
-                steps.push((title, migration::migrate(&config, &self.trust).await));
-            }
+        if !self.pool.is_empty()
+            && let Some((dsn, member)) = self.dsn_for(&entry.write)
+        {
+            let title = format!(
+                "{component}: a migration with its own DSN keeps its session through {} and creates the table",
+                member.service
+            );
+            let config = with_local_address(dsn, member.address);
+            steps.push((title, migration::migrate(&config, &self.trust).await));
         }
         let direct = entry.write.iter();
         let direct = direct.map(|member| (member, "reads", self.config(member.address)));
-        let pool_configs = self.pool_configs().into_iter();
-        let how = "reads with the DSN of applications";
-        let pool_configs = pool_configs.map(|(member, config)| (member, how, config));
-        let connections: Vec<_> = direct.chain(pool_configs).collect();
+        let how = match self.pool_dsn() {
+            Some(_) => "reads with the DSN of applications",
+            None => "reads",
+        };
+        let pooled = self.pool_configs().into_iter();
+        let pooled = pooled.map(|(member, config)| (member, how, config));
+        let connections: Vec<_> = direct.chain(pooled).collect();
         for (id, (member, how, config)) in (1..).zip(&connections) {
             let through = member_label(member);
             let title = format!("{component}: {role} writes and {how} through {through}");

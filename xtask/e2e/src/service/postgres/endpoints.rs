@@ -21,14 +21,15 @@ impl Postgres {
         connections.collect()
     }
 
-    /// Every member of the pool, with the settings from an application's connection string.
+    /// Every member of the pool, with the settings from an application's connection string if a connection file has one.
     pub(super) fn pool_configs(&self) -> Vec<(&AddressedMember, Config)> {
-        let Some((dsn_config, _)) = self.pool_dsn() else {
-            return Vec::new();
+        let dsn = self.pool_dsn();
+        let config = |address| match &dsn {
+            Some((dsn, _)) => with_local_address(dsn, address),
+            None => self.config(address),
         };
         let pool = self.pool.iter();
-        let connections =
-            pool.map(|member| (member, with_local_address(&dsn_config, member.address)));
+        let connections = pool.map(|member| (member, config(member.address)));
         connections.collect()
     }
 
