@@ -234,8 +234,8 @@ fn member_listing(phrases: &Phrases, part: &TargetPages<'_>, workload: &Workload
     ))
 }
 
-/// A step as it is typed, by which its repetitions are known.
-type StepKey<'a> = (&'a Words, &'a [String], Option<&'a str>);
+/// A step as it is typed, by which its repetitions are known, and the identifier of its check.
+type StepKey<'a> = (&'a Words, &'a [String], Option<&'a str>, &'a str);
 
 /// The steps of the checks, which stand at the top of the page.
 fn check_steps<'a>(part: &'a TargetPages<'_>, component: &'a Name) -> Vec<StepKey<'a>> {
@@ -248,6 +248,7 @@ fn check_steps<'a>(part: &'a TargetPages<'_>, component: &'a Name) -> Vec<StepKe
                 &instruction.description,
                 &typed[..],
                 instruction.expect.as_deref(),
+                &*procedure.id,
             ))
         })
     });
@@ -334,7 +335,7 @@ fn check_reference(
 ) -> Option<Markdown> {
     let mut checks = checks.iter();
     let expect = instruction.expect.as_deref();
-    checks.find(|(description, known, printed)| {
+    let (.., check) = checks.find(|(description, known, printed, _)| {
         **description == instruction.description
             && *known == typed
             && (expect.is_none() || expect == *printed)
@@ -344,7 +345,7 @@ fn check_reference(
         .as_sentence(context.phrases.localize(&instruction.description));
     let (first, rest) =
         description.split_at(first_sentence(&description, context.phrases.full_stop));
-    let place = format!("#{}", anchor(ProcedureKind::Check));
+    let place = format!("#{}", Procedure::anchor(check));
     let first = Markdown::raw(first).link(place);
     Some(Markdown::raw(format!("{first}{rest}")))
 }

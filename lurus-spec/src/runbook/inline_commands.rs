@@ -37,7 +37,10 @@ fn completed(code: &str, cluster: &str, target: &str) -> Option<String> {
     let mut line = vec!["cargo xtask", command, cluster];
     line.extend(words);
     if !line.contains(&"--on") {
-        line.extend(["--on", target]);
+        // What follows `--` belongs to another program.
+        let end = line.iter().position(|word| *word == "--");
+        let end = end.unwrap_or(line.len());
+        line.splice(end..end, ["--on", target]);
     }
     Some(line.join(" "))
 }
@@ -55,6 +58,10 @@ mod tests {
                 "k3s"
             ),
             "Run `cargo xtask logs shop MEMBER --on k3s` or `cargo xtask queries shop --on k3s`."
+        );
+        assert_eq!(
+            complete("`cargo xtask psql CLUSTER -- -l`", "shop", "k3s"),
+            "`cargo xtask psql shop --on k3s -- -l`"
         );
         for unchanged in [
             "`CLUSTER FAILOVER`",

@@ -17,7 +17,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
     let reloaded = "alertmanager_config_last_reload_successful{$job,instance=\"a\"}";
     let members_series = "alertmanager_cluster_members{$job,instance=\"a\"}";
     let failed = "alertmanager_notifications_failed_total{$job,instance=\"a\",integration=\"webhook\",reason=\"other\"}";
-    RuleGroup::of(name).procedures(&[("AlertmanagerNotificationsFailing", "not-sent"), ("AlertmanagerConfigReloadFailed", "rejected"), ("AlertmanagerDown", "member-fails"), ("AlertmanagerClusterSplit", "members")])
+    RuleGroup::of(name).procedures(&[("AlertmanagerNotificationsFailing", "not-sent"), ("AlertmanagerConfigReloadFailed", "rejected"), ("AlertmanagerDown", "member-fails"), ("AlertmanagerClusterSplit", "member-fails")])
         .record(
             "job:alertmanager_notifications:rate5m",
             "sum by (job, integration) (rate(alertmanager_notifications_total{$job}[5m]))",

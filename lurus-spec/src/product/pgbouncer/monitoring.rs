@@ -31,7 +31,7 @@ fn rules(job: &Name) -> RuleGroup {
     let longest = pool("pgbouncer_pools_client_maxwait_seconds");
     let instance = [("job", "$name"), ("instance", "p")];
     let database = [("job", "$name"), ("instance", "p"), ("database", "d")];
-    RuleGroup::of(job).procedures(&[("PgBouncerDown", "instance-fails"), ("PgBouncerClientsWaiting", "clients-wait"), ("PgBouncerMaxWait", "clients-wait"), ("PgBouncerClientLimit", "clients-wait")])
+    RuleGroup::of(job).procedures(&[("PgBouncerDown", "instance-fails"), ("PgBouncerClientsWaiting", "clients-wait"), ("PgBouncerMaxWait", "clients-wait"), ("PgBouncerClientLimit", "client-limit")])
         .record(
             "job:pgbouncer_client_waiting_connections:sum",
             "sum by (job, database) (pgbouncer_pools_client_waiting_connections{$job})",
