@@ -24,8 +24,7 @@ pub(super) fn stores() -> Cluster {
     let pg = cluster.add(Patroni::new("pg").on(ONE).etcd(&etcd).database(DATABASE));
     cluster.add(HaProxy::new("haproxy").on(ONE).postgres(&pg));
     let pool = cluster.add(PgBouncer::new("pgbouncer").on(ONE).postgres(&pg));
-    let client = cluster.add(sql_client(&pool.primary(), &pool.replica()));
-    cluster.connection_files(&client);
+    cluster.add(sql_client(&pool.primary(), &pool.replica()));
     let cache = cluster.add(Redis::new("cache").on(ONE).max_memory("64MiB"));
     let events = Stream::new("EVENTS").subject("events.>").max_bytes("64MiB");
     let nats = cluster.add(Nats::new("nats").on(ONE).stream(events.replicas(1)));
