@@ -121,7 +121,7 @@ tests:
             exp_annotations:
               summary: "a does not see all Alertmanager members"
               description: "Members that do not see each other send notifications twice. Check that all members run, and that TCP and UDP pass between their cluster ports."
-              runbook_url: "book/hosts/components/alertmanager.md#members"
+              runbook_url: "book/hosts/components/alertmanager.md#member-fails"
   - name: "alertmanager: AlertmanagerClusterSplit is silent"
     interval: "1m"
     input_series:
@@ -3911,7 +3911,7 @@ tests:
             exp_annotations:
               summary: "PgBouncer p is near its client limit"
               description: "Clients beyond the limit are refused. Check which application opens them, and raise max_clients if they are intended."
-              runbook_url: "book/hosts/components/pgbouncer.md#clients-wait"
+              runbook_url: "book/hosts/components/pgbouncer.md#client-limit"
   - name: "pgbouncer: PgBouncerClientLimit is silent"
     interval: "1m"
     input_series:

@@ -635,7 +635,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-1
-      lurus.config: "2c336f19043f14f6"
+      lurus.config: "6434cbb591397a59"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     entrypoint:
@@ -704,7 +704,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-2
-      lurus.config: "e6312965a71b7aa5"
+      lurus.config: "8ad0ccaa3fefef48"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

@@ -120,7 +120,7 @@ tests:
             exp_annotations:
               summary: "a does not see all Alertmanager members"
               description: "Members that do not see each other send notifications twice. Check that all members run, and that TCP and UDP pass between their cluster ports."
-              runbook_url: "book/local/components/alertmanager.md#members"
+              runbook_url: "book/local/components/alertmanager.md#member-fails"
   - name: "alertmanager: AlertmanagerClusterSplit is silent"
     interval: "1m"
     input_series:
@@ -3544,7 +3544,7 @@ tests:
             exp_annotations:
               summary: "PgBouncer p is near its client limit"
               description: "Clients beyond the limit are refused. Check which application opens them, and raise max_clients if they are intended."
-              runbook_url: "book/local/components/pgbouncer.md#clients-wait"
+              runbook_url: "book/local/components/pgbouncer.md#client-limit"
   - name: "pgbouncer: PgBouncerClientLimit is silent"
     interval: "1m"
     input_series:

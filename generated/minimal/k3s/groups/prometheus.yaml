@@ -64,7 +64,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "cd7856664c60377c"
+        lurus/config: "8cfec32b7f50d86a"
     spec:
       serviceAccountName: prometheus
       automountServiceAccountToken: false

@@ -111,8 +111,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
             )
             .says(
                 "NATS {{ $labels.instance }} has disabled JetStream",
-                "Its store is corrupt or its disk is full; check its log. If you empty its store, the server resynchronizes its \
-                 replicas from the others.",
+                "Its store is corrupt or its disk is full; check its log.",
             )
             .fires(&[(disabled, "1x60")], SERVER_LABELS)
             .silent(&[(disabled, "0x60")]),

@@ -308,8 +308,7 @@ pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGr
             )
             .says(
                 "Redis {{ $labels.instance }} uses more than 90% of its memory",
-                "At the limit, it rejects writes or evicts keys, depending on its policy. Find the largest keys with `redis-cli \
-                 --bigkeys`, or raise `.max_memory(…)`.",
+                "At the limit, it rejects writes or evicts keys, depending on its policy. Raise `.max_memory(…)`, or delete keys that are not needed.",
             )
             .fires(&[(used, "95x60"), (limit, "100x60")], SERVER_LABELS)
             .silent(&[(used, "50x60"), (limit, "100x60")]),

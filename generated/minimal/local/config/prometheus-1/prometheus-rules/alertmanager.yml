@@ -39,4 +39,4 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not see all Alertmanager members"
           description: "Members that do not see each other send notifications twice. Check that all members run, and that TCP and UDP pass between their cluster ports."
-          runbook_url: "book/local/components/alertmanager.md#members"
+          runbook_url: "book/local/components/alertmanager.md#member-fails"

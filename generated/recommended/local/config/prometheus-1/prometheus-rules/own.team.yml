@@ -10,3 +10,4 @@ groups:
         annotations:
           summary: "half of {{ $labels.job }} or more is down"
           description: "The other instances take all of its requests. Look first at what they share: PgBouncer, Redis, NATS."
+          runbook_url: "book/hosts/components/{{ $labels.job }}.md#instance-lost"

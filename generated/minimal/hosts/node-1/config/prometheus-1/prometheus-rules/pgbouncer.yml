@@ -41,4 +41,4 @@ groups:
         annotations:
           summary: "PgBouncer {{ $labels.instance }} is near its client limit"
           description: "Clients beyond the limit are refused. Check which application opens them, and raise max_clients if they are intended."
-          runbook_url: "book/hosts/components/pgbouncer.md#clients-wait"
+          runbook_url: "book/hosts/components/pgbouncer.md#client-limit"
