@@ -635,7 +635,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-1
-      lurus.config: "6434cbb591397a59"
+      lurus.config: "9384d72ceda796e6"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     entrypoint:
@@ -704,7 +704,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-2
-      lurus.config: "8ad0ccaa3fefef48"
+      lurus.config: "52d9491b447959fd"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

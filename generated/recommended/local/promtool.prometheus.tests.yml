@@ -2090,7 +2090,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "NATS a has disabled JetStream"
-              description: "Its store is corrupt or its disk is full; check its log. If you empty its store, the server resynchronizes its replicas from the others."
+              description: "Its store is corrupt or its disk is full; check its log."
               runbook_url: "book/local/components/nats.md#disabled"
   - name: "nats: NatsJetStreamDisabled is silent"
     interval: "1m"
@@ -3859,7 +3859,7 @@ tests:
               severity: warning
             exp_annotations:
               summary: "Redis a uses more than 90% of its memory"
-              description: "At the limit, it rejects writes or evicts keys, depending on its policy. Find the largest keys with `redis-cli --bigkeys`, or raise `.max_memory(…)`."
+              description: "At the limit, it rejects writes or evicts keys, depending on its policy. Raise `.max_memory(…)`, or delete keys that are not needed."
               runbook_url: "book/local/components/redis.md#refused"
   - name: "redis: RedisMemoryHigh is silent"
     interval: "1m"

@@ -64,7 +64,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "8cfec32b7f50d86a"
+        lurus/config: "94a3aae41a22b55d"
     spec:
       serviceAccountName: prometheus
       automountServiceAccountToken: false

@@ -49,7 +49,7 @@ groups:
           severity: critical
         annotations:
           summary: "NATS {{ $labels.instance }} has disabled JetStream"
-          description: "Its store is corrupt or its disk is full; check its log. If you empty its store, the server resynchronizes its replicas from the others."
+          description: "Its store is corrupt or its disk is full; check its log."
           runbook_url: "book/local/components/nats.md#disabled"
       - alert: NatsJetStreamStorageFull
         expr: "gnatsd_varz_jetstream_stats_storage{job=\"nats\"} / (gnatsd_varz_jetstream_config_max_storage{job=\"nats\"} > 0) > 0.85"

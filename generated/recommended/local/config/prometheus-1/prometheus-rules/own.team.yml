@@ -9,5 +9,5 @@ groups:
           severity: critical
         annotations:
           summary: "half of {{ $labels.job }} or more is down"
-          description: "The other instances take all of its requests. Look first at what they share: PgBouncer, Redis, NATS."
+          description: "The other instances take all of its requests. Look first at what they share: HAProxy, Redis, NATS."
           runbook_url: "book/hosts/components/{{ $labels.job }}.md#instance-lost"

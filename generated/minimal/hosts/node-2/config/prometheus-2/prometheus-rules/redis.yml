@@ -39,7 +39,7 @@ groups:
           severity: warning
         annotations:
           summary: "Redis {{ $labels.instance }} uses more than 90% of its memory"
-          description: "At the limit, it rejects writes or evicts keys, depending on its policy. Find the largest keys with `redis-cli --bigkeys`, or raise `.max_memory(…)`."
+          description: "At the limit, it rejects writes or evicts keys, depending on its policy. Raise `.max_memory(…)`, or delete keys that are not needed."
           runbook_url: "book/hosts/components/redis.md#refused"
       - alert: RedisRejectedConnections
         expr: "increase(redis_rejected_connections_total{job=\"redis\"}[5m]) > 0"
