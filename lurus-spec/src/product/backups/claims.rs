@@ -99,7 +99,7 @@ pub(super) fn alerts(
     };
     let slow = alert("RestoreTestMissedRto", "backup_restore_duration_seconds", Duration::as_secs).says(
         "the last restore test of {{ $labels.store }} took longer than the claimed RTO",
-        "A real restore would take at least as long. Follow \"A restore test failed or missed the RPO\" in the runbook.",
+        "A real restore would take at least as long. Follow \"A restore takes longer than the RTO\" in the runbook.",
     );
     let large = alert("DataTooLargeForRto", "backup_data_bytes", |within| Promise::restorable_size(within).bytes()).says(
         "{{ $labels.store }} has more data than can be restored within the claimed RTO",
