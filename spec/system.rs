@@ -55,6 +55,7 @@ struct Data {
 /// The applications, as the edge refers to them.
 struct Applications {
     gateway: ServiceRef,
+    billing: ServiceRef,
     new_api: ServiceRef,
     log: ServiceRef,
     sync: ServiceRef,
@@ -99,6 +100,7 @@ pub(crate) fn describe(mut cluster: Cluster, layout: &Layout<'_>) -> Cluster {
     cluster.omit(TargetFeature::Liveness, "hosts");
     // For programs outside the cluster, such as the end-to-end test.
     cluster.connection_files(&applications.gateway);
+    cluster.connection_files(&applications.billing);
     cluster.connection_files(&applications.new_api);
 
     let claim = |loss: Loss| {
