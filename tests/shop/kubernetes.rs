@@ -52,6 +52,10 @@ fn with_release(shop: Cluster) -> Cluster {
             None => web,
         }
     });
+    // The last release's template has this call.
+    if set("FORMER").is_none() {
+        edit(&mut shop, |edge: Nginx| edge.compress());
+    }
     shop
 }
 

@@ -101,7 +101,8 @@ billing_is_private() {
     billing=$(variable billing-1 PG_DSN) new_api=$(variable new-api-1 SQL_DSN)
     sql "$billing" 'CREATE TABLE IF NOT EXISTS invoices (amount int); INSERT INTO invoices VALUES (1)'
     sql "$new_api" 'CREATE TABLE IF NOT EXISTS tokens (id int); INSERT INTO tokens VALUES (1)'
-    if sql "${new_api%/*}/${billing##*/}" 'INSERT INTO invoices VALUES (2)'; then fail "new-api can write billing's data"; fi
+    if sql "${new_api/lurus_provider/lurus_billing}" 'INSERT INTO invoices VALUES (2)' 2>"$work/printed"; then fail "new-api can write billing's data"; fi
+    grep -E 'permission denied|pg_hba.conf' "$work/printed" || fail "new-api fails for another reason: $(<"$work/printed")"
 }
 
 run_scenarios "$@"

@@ -81,9 +81,9 @@ no_write_lost() {
     count_writes
 }
 
-# The release that starts these clusters had an older NATS, and its upgrade has no way back.
+# allow_newer_nats [OPTION…]: the release that starts these clusters had an older NATS, and its upgrade has no way back.
 allow_newer_nats() {
     local via=()
-    lurus gen --allow-danger=stores --change 'image nats: "nats:2.14.10-alpine" -> "nats:2.15.4-alpine"'
+    lurus gen --allow-danger=stores --change 'image nats: "nats:2.14.10-alpine" -> "nats:2.15.4-alpine"' "$@"
     describe
 }

@@ -52,7 +52,9 @@ old_release() {
 }
 
 upgrade() {
-    allow_newer_nats
+    # `gen` ran before there were secrets, so it has not asked for the changed defaults.
+    allow_newer_nats --change 'component pgbouncer session_mode: "false" -> "true"' \
+        --change 'component pgbouncer ignore_startup_options: "true" -> "false"'
     writing tls
     now tls upgrade
     expect_output "rolled out:" lurus rollout stores --yes
