@@ -206,6 +206,17 @@ fn every_runbook_fits_its_data_and_has_one_structure_in_both_languages() {
                 .map(|procedure| procedure.id.as_str())
                 .collect();
             assert_eq!(ids.len(), procedures.len(), "{component}: {ids:?}");
+            // A link has to be under the same conditions as its procedure.
+            let text = format!("{procedures:?}");
+            for (link, _) in text
+                .split("](#")
+                .skip(1)
+                .flat_map(|rest| rest.split_once(')'))
+            {
+                let mut kinds = ProcedureKind::ALL.into_iter();
+                let is_kind = kinds.any(|kind| link.starts_with(kind.as_str()));
+                assert!(is_kind || ids.contains(link), "{component}: #{link}");
+            }
         }
     }
     let filled = FILLED.take();
