@@ -357,6 +357,7 @@ fn applications(cluster: &mut Cluster, layout: &Layout<'_>, data: &Data) -> Appl
     );
     Applications {
         gateway,
+        billing,
         new_api,
         log,
         sync,
