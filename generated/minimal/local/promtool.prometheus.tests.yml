@@ -548,8 +548,8 @@ tests:
               severity: warning
             exp_annotations:
               summary: "the last restore test of pg took longer than the claimed RTO"
-              description: "A real restore would take at least as long. Follow \"A restore test failed or missed the RPO\" in the runbook."
-              runbook_url: "book/local/components/backups.md#not-proven"
+              description: "A real restore would take at least as long. Follow \"A restore takes longer than the RTO\" in the runbook."
+              runbook_url: "book/local/components/backups.md#too-slow"
   - name: "backups: RestoreTestMissedRto is silent"
     interval: "1m"
     input_series:
@@ -576,7 +576,7 @@ tests:
             exp_annotations:
               summary: "pg has more data than can be restored within the claimed RTO"
               description: "Write the real size into `.data(…)` of the backups. `cargo xtask check` then says which RTO holds, and whether the disks suffice."
-              runbook_url: "book/local/components/backups.md#not-proven"
+              runbook_url: "book/local/components/backups.md#too-slow"
   - name: "backups: DataTooLargeForRto is silent"
     interval: "1m"
     input_series:

@@ -64,7 +64,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "94a3aae41a22b55d"
+        lurus/config: "68460704e429267c"
     spec:
       serviceAccountName: prometheus
       automountServiceAccountToken: false

@@ -135,8 +135,8 @@ groups:
           severity: warning
         annotations:
           summary: "the last restore test of {{ $labels.store }} took longer than the claimed RTO"
-          description: "A real restore would take at least as long. Follow \"A restore test failed or missed the RPO\" in the runbook."
-          runbook_url: "book/local/components/backups.md#not-proven"
+          description: "A real restore would take at least as long. Follow \"A restore takes longer than the RTO\" in the runbook."
+          runbook_url: "book/local/components/backups.md#too-slow"
       - alert: DataTooLargeForRto
         expr: "backup_data_bytes{job=\"backups\",store=~\"pg|redis|nats\"} > 91226112000"
         for: "1m"
@@ -145,4 +145,4 @@ groups:
         annotations:
           summary: "{{ $labels.store }} has more data than can be restored within the claimed RTO"
           description: "Write the real size into `.data(…)` of the backups. `cargo xtask check` then says which RTO holds, and whether the disks suffice."
-          runbook_url: "book/local/components/backups.md#not-proven"
+          runbook_url: "book/local/components/backups.md#too-slow"
