@@ -214,8 +214,9 @@ fn every_runbook_fits_its_data_and_has_one_structure_in_both_languages() {
                 .flat_map(|rest| rest.split_once(')'))
             {
                 let mut kinds = ProcedureKind::ALL.into_iter();
-                let is_kind = kinds.any(|kind| link.starts_with(kind.as_str()));
-                assert!(is_kind || ids.contains(link), "{component}: #{link}");
+                let is_chapter =
+                    link == "order" || kinds.any(|kind| link.starts_with(kind.as_str()));
+                assert!(is_chapter || ids.contains(link), "{component}: #{link}");
             }
         }
     }
