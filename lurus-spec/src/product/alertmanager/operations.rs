@@ -13,6 +13,7 @@ pub(super) fn operations(alertmanager: &Alertmanager, lowering: &Lowering<'_>) -
     };
     let data = json!({
         "amtool": format!("amtool {}", login::AMTOOL_LOGIN_FLAG),
+        "cluster": lowering.site.folder,
         "first": first,
         "login": login::token(&alertmanager.meta).env_name(),
         "receivers": alertmanager.receivers.iter().any(|set| !set.value.is_heartbeat),

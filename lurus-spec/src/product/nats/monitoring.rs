@@ -41,7 +41,7 @@ pub(super) fn rules(name: &Name, servers: usize) -> RuleGroup {
     let disabled = "jetstream_server_jetstream_disabled{$job,instance=\"a\",cluster=\"c\"}";
     let pending = "jetstream_consumer_num_pending{$job,instance=\"a\",stream_name=\"S\",consumer_name=\"c\",is_consumer_leader=\"true\"}";
     let with_id = [SERVER_LABELS, &[("server_id", "s")]].concat();
-    let group = RuleGroup::of(name).procedures(&[("NatsJetStreamDisabled", "disabled"), ("NatsExporterDown", "exporter-down"), ("NatsSlowConsumers", "slow-consumers"), ("NatsConsumerBacklog", "slow-consumers"), ("NatsJetStreamStorageFull", "storage-full"), ("NatsServerDown", "server-fails"), ("NatsUnhealthy", "server-fails"), ("NatsJetStreamNoMetaLeader", "majority-lost"), ("NatsRoutesMissing", "server-fails")])
+    let group = RuleGroup::of(name).procedures(&[("NatsJetStreamDisabled", "disabled"), ("NatsExporterDown", "exporter-down"), ("NatsSlowConsumers", "slow-consumers"), ("NatsConsumerBacklog", "slow-consumers"), ("NatsJetStreamStorageFull", "storage-full"), ("NatsServerDown", "server-fails"), ("NatsUnhealthy", "server-fails"), ("NatsJetStreamNoMetaLeader", "majority-fails"), ("NatsRoutesMissing", "server-fails")])
         .record(
             "job:gnatsd_varz_in_msgs:rate5m",
             "sum by (job) (rate(gnatsd_varz_in_msgs{$job}[5m]))",

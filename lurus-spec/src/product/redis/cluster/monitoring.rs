@@ -37,8 +37,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
             )
             .says(
                 "the Redis Cluster is down, according to {{ $labels.instance }}",
-                "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` shows which slots are \
-                 not covered; start a node of that shard.",
+                "A shard has no master, or this member sees no majority of masters. `cargo xtask status` names the members that are down.",
             )
             .fires(&[("redis_cluster_state{$job,instance=\"a\"}", "0x60")], SERVER_LABELS)
             .silent(&[("redis_cluster_state{$job,instance=\"a\"}", "1x60")]),
@@ -52,7 +51,7 @@ pub(super) fn rules(name: &Name, members: usize) -> RuleGroup {
             )
             .says(
                 "some Redis Cluster slots have no master, according to {{ $labels.instance }}",
-                "Commands on their keys fail. `redis-cli --cluster check` shows the shard; start one of its nodes.",
+                "Commands on their keys fail. `cargo xtask status` names the members that are down; start them.",
             )
             .fires(&[("redis_cluster_slots_ok{$job,instance=\"a\"}", "10922x60")], SERVER_LABELS)
             .silent(&[("redis_cluster_slots_ok{$job,instance=\"a\"}", "16384x60")]),

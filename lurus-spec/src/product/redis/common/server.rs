@@ -322,7 +322,7 @@ pub(in crate::product) fn rules(name: &Name, down: &str, action: &str) -> RuleGr
             )
             .says(
                 "Redis {{ $labels.instance }} rejects client connections",
-                "It has reached `maxclients`. `redis-cli client list` shows the connected clients; look for connection pools without a limit.",
+                "It has reached `maxclients`. Look for connection pools without a limit.",
             )
             .fires(&[("redis_rejected_connections_total{$job,instance=\"a\"}", "0+1x60")], SERVER_LABELS)
             .silent(&[("redis_rejected_connections_total{$job,instance=\"a\"}", "5x60")]),
@@ -367,8 +367,7 @@ fn rejected_writes_alert() -> Alert {
     Alert::new("RedisRejectsWrites", Severity::Critical, Duration::minutes(1), expression)
         .says(
             "Redis {{ $labels.instance }} rejects writes",
-            "It has reached `.max_memory(…)` and can evict nothing, or it cannot write to its disk. `redis-cli info errorstats` counts the \
-             first as `OOM`, and the second as `MISCONF`.",
+            "It has reached `.max_memory(…)` and can evict nothing, or it cannot write to its disk. The clients' errors say which.",
         )
         .fires(&[(errors, "1+1x60"), (up, "1x60")], SERVER_LABELS)
         .silent(&[(errors, "5x60"), (up, "1x60")])
