@@ -635,7 +635,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-1
-      lurus.config: "49ff2a4ea0fa0b1b"
+      lurus.config: "dcb99010cb2487c5"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     entrypoint:
@@ -704,7 +704,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: node-2
-      lurus.config: "a3e73490aef99844"
+      lurus.config: "76ca185e102f2a69"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

@@ -2149,7 +2149,7 @@ tests:
             exp_annotations:
               summary: "NATS cluster c has no JetStream meta leader"
               description: "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is down, or the servers cannot reach each other."
-              runbook_url: "book/local/components/nats.md#majority-lost"
+              runbook_url: "book/local/components/nats.md#majority-fails"
   - name: "nats: NatsJetStreamNoMetaLeader is silent"
     interval: "1m"
     input_series:
@@ -3776,7 +3776,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "Redis a rejects writes"
-              description: "It has reached `.max_memory(…)` and can evict nothing, or it cannot write to its disk. `redis-cli info errorstats` counts the first as `OOM`, and the second as `MISCONF`."
+              description: "It has reached `.max_memory(…)` and can evict nothing, or it cannot write to its disk. The clients' errors say which."
               runbook_url: "book/local/components/redis.md#refused"
   - name: "redis: RedisRejectsWrites is silent"
     interval: "1m"
@@ -3861,7 +3861,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "Redis a rejects client connections"
-              description: "It has reached `maxclients`. `redis-cli client list` shows the connected clients; look for connection pools without a limit."
+              description: "It has reached `maxclients`. Look for connection pools without a limit."
               runbook_url: "book/local/components/redis.md#refused"
   - name: "redis: RedisRejectedConnections is silent"
     interval: "1m"
@@ -3942,7 +3942,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "the Redis Cluster is down, according to a"
-              description: "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` shows which slots are not covered; start a node of that shard."
+              description: "A shard has no master, or this member sees no majority of masters. `cargo xtask status` names the members that are down."
               runbook_url: "book/local/components/redis.md#shard-lost"
   - name: "redis: RedisClusterDown is silent"
     interval: "1m"
@@ -3968,7 +3968,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: "some Redis Cluster slots have no master, according to a"
-              description: "Commands on their keys fail. `redis-cli --cluster check` shows the shard; start one of its nodes."
+              description: "Commands on their keys fail. `cargo xtask status` names the members that are down; start them."
               runbook_url: "book/local/components/redis.md#shard-lost"
   - name: "redis: RedisClusterSlotsLost is silent"
     interval: "1m"

@@ -1320,7 +1320,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-1
-      lurus.config: "544d3149c57e5f3a"
+      lurus.config: "f3077d9ddd1f0b7b"
   prometheus-2:
     image: "prom/prometheus:v3.13.5"
     entrypoint:
@@ -1389,7 +1389,7 @@ services:
     labels:
       lurus.component: prometheus
       lurus.host: mon-2
-      lurus.config: "211e36de17eb8375"
+      lurus.config: "fc5c18a1757539c4"
   monitoring_wait:
     image: "clickhouse/clickhouse-server:26.8.36.3-alpine"
     pull_policy: never

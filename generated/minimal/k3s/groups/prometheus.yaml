@@ -64,7 +64,7 @@ spec:
         app.kubernetes.io/part-of: monitoring
         app.kubernetes.io/managed-by: lurus
       annotations:
-        lurus/config: "68460704e429267c"
+        lurus/config: "fdd8b6dd9c7e572e"
     spec:
       serviceAccountName: prometheus
       automountServiceAccountToken: false

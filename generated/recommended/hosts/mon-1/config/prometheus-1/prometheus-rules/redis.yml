@@ -21,7 +21,7 @@ groups:
           severity: critical
         annotations:
           summary: "Redis {{ $labels.instance }} rejects writes"
-          description: "It has reached `.max_memory(…)` and can evict nothing, or it cannot write to its disk. `redis-cli info errorstats` counts the first as `OOM`, and the second as `MISCONF`."
+          description: "It has reached `.max_memory(…)` and can evict nothing, or it cannot write to its disk. The clients' errors say which."
           runbook_url: "book/hosts/components/redis.md#refused"
       - alert: RedisExporterDown
         expr: "up{job=\"redis\"} == 0"
@@ -48,7 +48,7 @@ groups:
           severity: critical
         annotations:
           summary: "Redis {{ $labels.instance }} rejects client connections"
-          description: "It has reached `maxclients`. `redis-cli client list` shows the connected clients; look for connection pools without a limit."
+          description: "It has reached `maxclients`. Look for connection pools without a limit."
           runbook_url: "book/hosts/components/redis.md#refused"
       - alert: RedisPersistenceFailing
         expr: "redis_rdb_last_bgsave_status{job=\"redis\"} == 0 or redis_aof_last_write_status{job=\"redis\"} == 0"
@@ -75,7 +75,7 @@ groups:
           severity: critical
         annotations:
           summary: "the Redis Cluster is down, according to {{ $labels.instance }}"
-          description: "A shard has no master, or this member sees no majority of masters. `redis-cli --cluster check` shows which slots are not covered; start a node of that shard."
+          description: "A shard has no master, or this member sees no majority of masters. `cargo xtask status` names the members that are down."
           runbook_url: "book/hosts/components/redis.md#shard-lost"
       - alert: RedisClusterSlotsLost
         expr: "redis_cluster_slots_ok{job=\"redis\"} < 16384"
@@ -84,7 +84,7 @@ groups:
           severity: critical
         annotations:
           summary: "some Redis Cluster slots have no master, according to {{ $labels.instance }}"
-          description: "Commands on their keys fail. `redis-cli --cluster check` shows the shard; start one of its nodes."
+          description: "Commands on their keys fail. `cargo xtask status` names the members that are down; start them."
           runbook_url: "book/hosts/components/redis.md#shard-lost"
       - alert: RedisClusterNodesMissing
         expr: "redis_cluster_known_nodes{job=\"redis\"} < 6"

@@ -77,7 +77,7 @@ groups:
         annotations:
           summary: "NATS cluster {{ $labels.cluster }} has no JetStream meta leader"
           description: "Streams cannot be created or moved, and a stream that loses its leader gets no new one. A majority of the servers is down, or the servers cannot reach each other."
-          runbook_url: "book/hosts/components/nats.md#majority-lost"
+          runbook_url: "book/hosts/components/nats.md#majority-fails"
       - alert: NatsRoutesMissing
         expr: "min by (job, instance) (gnatsd_varz_remotes{job=\"nats\"}) < 2"
         for: "2m"
