@@ -108,6 +108,17 @@ fn production(settings: Settings) -> Cluster {
             .env("DATABASE_URL", database.clone())
             .migrate(["python3", "/ledger.py", "migrate"])
     });
+    if let Some(name) = settings.get("pool") {
+        let pool = PgBouncer::new(name).on(hosts.clone());
+        let pool = shop.add(pool.postgres(&Patroni::new("pg").reference()));
+        let migrate = "DATABASE_URL=$DIRECT_URL exec python3 /ledger.py migrate";
+        edit(&mut shop, |_: Service| {
+            application(settings, &hosts)
+                .env("DATABASE_URL", pool.primary().dsn("app"))
+                .env("DIRECT_URL", database.clone())
+                .migrate(["sh", "-c", migrate])
+        });
+    }
     if let Some(name) = settings.get("key") {
         let key = shop.key(name, Key::hex(64).never_rotated());
         edit(&mut shop, |web: Service| web.env("LEDGER_KEY", key.clone()));

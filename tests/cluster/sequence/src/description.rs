@@ -12,7 +12,7 @@ pub(crate) const VIRTUAL_IP: &str = "10.0.0.100";
 const PINS: &str = include_str!("../../../../xtask/lurus/template/spec/images.toml");
 /// A team keeps its pins through upgrades.
 const RELEASED_PINS: &str = include_str!("../../../frozen/spec/images.toml");
-/// The light cluster also has products that the template lacks.
+/// For the products that the template lacks.
 const EXAMPLE_PINS: &str = include_str!("../../../../spec/images.toml");
 /// The releases from which the step `pins` upgrades.
 const OLDER_PINS: &str = "haproxy = \"haproxy:2.8.10-alpine\"\nnats = \"nats:2.10.18-alpine\"\n";
@@ -44,6 +44,9 @@ pub(crate) struct Description {
     /// Whether HAProxy and NATS still wait for the step `pins`.
     #[serde(default)]
     pub(crate) has_older_pins: bool,
+    /// Whether the application connects through PgBouncer.
+    #[serde(default)]
+    pub(crate) has_pool: bool,
     /// Whether it is the light cluster, and not the template's.
     pub(crate) is_light: bool,
     /// Whether each shard of its Redis has got a second replica, which it then keeps.
@@ -95,8 +98,14 @@ impl Description {
         if self.has_single_pg {
             text += "single pg\n";
         }
-        let extra = pins(EXAMPLE_PINS)
-            .filter(|(name, _)| self.is_light && ["caddy", "consul", "nats"].contains(name));
+        if self.has_pool {
+            text += "pool pgbouncer\n";
+        }
+        let extra = pins(EXAMPLE_PINS).filter(|(name, _)| match *name {
+            "caddy" | "consul" | "nats" => self.is_light,
+            "pgbouncer" | "pgbouncer-exporter" => self.has_pool,
+            _ => false,
+        });
         let own = match self.has_released_template {
             true => RELEASED_PINS,
             false => PINS,

@@ -118,6 +118,7 @@ pub(crate) fn prepare(site: &mut Site, operation: &Operation) -> Result<Intent> 
         Operation::Start
         | Operation::StartReleased
         | Operation::StartPlaintext
+        | Operation::StartPooled
         | Operation::StartRented
         | Operation::StartAlone
         | Operation::Fill { .. }

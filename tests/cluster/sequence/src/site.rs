@@ -52,6 +52,7 @@ impl Site {
                 start,
                 Operation::StartReleased
                     | Operation::StartPlaintext
+                    | Operation::StartPooled
                     | Operation::StartLightReleased
             ),
             *start == Operation::StartRented,
@@ -64,6 +65,7 @@ impl Site {
                 hosts: hosts.clone(),
                 has_released_template: is_released,
                 encryption: (*start == Operation::StartPlaintext).then(|| "default".to_owned()),
+                has_pool: *start == Operation::StartPooled,
                 is_light: start.starts_light(),
                 has_uploads,
                 has_older_pins: has(Operation::Pins),

@@ -20,6 +20,8 @@ pub(crate) enum Operation {
     StartReleased,
     /// The same with that release's default encryption, which is none
     StartPlaintext,
+    /// Deploy it with the last release, and with PgBouncer between the application and PostgreSQL
+    StartPooled,
     /// Deploy it onto one host, which has a public and a private interface, as all later ones
     StartRented,
     /// Deploy it onto one host, with uploads, an off-site copy and unsealed secrets
@@ -309,6 +311,7 @@ impl Operation {
             Self::Start
                 | Self::StartReleased
                 | Self::StartPlaintext
+                | Self::StartPooled
                 | Self::StartRented
                 | Self::StartAlone
                 | Self::StartLight
