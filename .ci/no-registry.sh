@@ -36,6 +36,7 @@ make_all_images() {
     # those of five services leave a small machine no time for anything else.
     { echo services: && cat -- "${pinned[@]}" | grep -Ev '^(certbot|citus|patroni|postgres)(-base|-next)? =|lurus-(billing|log|provider|sync):' | sed -n 's/^\([a-z-]*\) = \("[^"]*"\)$/\1 \2/p' | sort -u | awk '{ print "  s" NR ": {image: " $2 "}" }'; } >"$pins"
     echo "  released-nats: {image: \"$released_nats-alpine\"}" >>"$pins"
+    echo '  upgrade-stores-nats: {image: "nats:2.15.1-alpine"}' >>"$pins"
     # It names the images that it has not: whoever would run one says so, and what goes on without it.
     bash "$prepare" "$pins" &
     # The bases of the recipes need only the engine and Compose, which it installs first.
