@@ -78,6 +78,10 @@ pg_basebackup -h 127.0.0.1 -D "$volume/replica" -R -c fast
 pg_ctl -D "$volume/replica" -s -l /tmp/replica.log -o '-p 5433' start
 on_replica() { python3 /small/program/restore.py "$@"; }
 if on_replica fits; then exit 1; fi
+on_replica recover "$good"
+expect_output 1 'restore --past --discard' on_replica check-table shop orders "$good"
+on_replica discard
+expect_output 1 'run the command on the primary' on_replica check-table shop orders "$good"
 (umask 077 && echo '*:*:*:postgres:secret' >/tmp/members)
 on_replica fits
 sql 'INSERT INTO orders VALUES (1), (2)'
