@@ -91,7 +91,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> Result<Verdic
     if !unknown.is_empty() {
         let names: Vec<_> = unknown.into_iter().collect();
         eprint(&format!(
-            "Not checked, because no program reads them: {}\n",
+            "Not checked, because Lurus has no validator for them: {}\n",
             names.join(", ")
         ));
     }
