@@ -500,7 +500,7 @@ services:
       lurus.host: node-1
       lurus.encryption: required
       lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
-      lurus.config: "fae55c24cc7b5751"
+      lurus.config: "468d10abe6c5150a"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1"
     pull_policy: never
@@ -587,7 +587,7 @@ services:
       lurus.host: node-2
       lurus.encryption: required
       lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
-      lurus.config: "3ae650b72bc5ba74"
+      lurus.config: "477d5d03f3e253de"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1"
     pull_policy: never
@@ -674,7 +674,7 @@ services:
       lurus.host: node-3
       lurus.encryption: required
       lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
-      lurus.config: "b5e0a7731f608212"
+      lurus.config: "26d690b2f002ea0c"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

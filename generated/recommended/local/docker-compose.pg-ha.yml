@@ -500,7 +500,7 @@ services:
       lurus.host: pg-1
       lurus.encryption: required
       lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
-      lurus.config: "bc4eb174c8b41dde"
+      lurus.config: "71e318ccc87e92b5"
   pg-2:
     image: "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1"
     pull_policy: never
@@ -587,7 +587,7 @@ services:
       lurus.host: pg-2
       lurus.encryption: required
       lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
-      lurus.config: "3d1485f15087006d"
+      lurus.config: "8e2b80df591114ae"
   pg-3:
     image: "ghcr.io/lurus/patroni:4.1.6-pg16-backrest2.60.1"
     pull_policy: never
@@ -674,7 +674,7 @@ services:
       lurus.host: pg-3
       lurus.encryption: required
       lurus.behind: "haproxy-1 haproxy-2 haproxy-3"
-      lurus.config: "39cf6dfda1b8dfae"
+      lurus.config: "629898385a5a8fa7"
   pg-exporter-1:
     image: "quay.io/prometheuscommunity/postgres-exporter:v0.20.1"
     command:

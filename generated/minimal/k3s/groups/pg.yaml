@@ -153,7 +153,7 @@ spec:
         lurus/encryption: required
         lurus/scope: minimal-pg
       annotations:
-        lurus/config: "cba45d5709f22db2"
+        lurus/config: "e9676790eb11c205"
         lurus/recipe: "c593c6e932e185c2"
     spec:
       serviceAccountName: pg

@@ -246,6 +246,12 @@ def with_past(words: list[str]) -> None:
             subprocess.run(command, env=old.env, check=True)
         case _:
             if not server.is_primary():
+                # After a switchover, commands still come to the member that has the recovered server.
+                if when := scratch.PAST.state.get("when"):
+                    raise Refusal(
+                        f"The recovered server of {when} is on a member that cannot write to the primary: "
+                        "delete it with `restore --past --discard`, and repeat this command with --to."
+                    )
                 raise Refusal("This member is not a running primary, and cannot reach one: run the command on the primary.")
             with server.reusing_connections() if words[0].endswith("table") else contextlib.nullcontext():
                 with_primary(words)
