@@ -289,7 +289,7 @@ fn the_book_names_no_other_instance_beside_the_only_one() {
         runbook_text(&cluster)
     };
     for others in [
-        "The other instances keep serving",
+        "the remaining instances take all the load",
         "Instances are drained and replaced in turn",
     ] {
         assert!(said(web()).contains(others), "{others}");
